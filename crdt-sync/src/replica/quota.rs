@@ -198,7 +198,7 @@ impl Quota {
         let measure = limit.gauge.measure;
         let measure_arrived = || arrived.iter().map(|delta| measure.of_entries::<S>(delta)).sum::<u64>();
 
-        // The count of an earlier repair on this link is obsolete.
+        // Forget the sums of an earlier repair on this link. `of_repair` is all that the present one has sent.
         self.uploads.retain(|other, upload| *other != link || upload.repair == repair);
         let added = measure.of_entries::<S>(entries);
         let of_repair = added + self.uploads.get(&link).map_or(0, |upload| upload.own);
@@ -229,6 +229,11 @@ impl Quota {
         if upload.all > upload_bytes_max(ceiling) {
             upload.all = measure_arrived() + added;
         }
+
+        // If it is still too much, find out whose entries are to blame. There are two estimates of what this repair has
+        // brought: the sum of its frames, and the total less what earlier repairs have left. If even the lower one
+        // exceeds `ceiling`, the largest size that the data may have, the upload is refused. Otherwise it may fit once
+        // the stage is dropped.
         if upload.all <= upload_bytes_max(ceiling) {
             Ok(())
         } else if of_repair.min(upload.all.saturating_sub(upload.earlier)) > ceiling {

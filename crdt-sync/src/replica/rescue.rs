@@ -97,6 +97,9 @@ impl<S: Model> Rescue<S> {
     ) -> Self {
         let meta = loaded.meta.as_ref();
         let identity = view.identity;
+
+        // This opening may write under two ids: its present one, and a former one that it may take back. Each comes
+        // with its last counter.
         let former = identity.former().map(|former| (former.replica, former.last));
         let ids = former.into_iter().chain([(identity.id(), identity.writer().last())]);
         let mut rescue = Self {
@@ -113,7 +116,8 @@ impl<S: Model> Rescue<S> {
 
         // A store that keeps the state in its own form is protected only once its driver asks for that (`guard.rs`).
         if view.has_rows {
-            // The original of a copy may have shown what the copy takes for unshown.
+            // If the store is a copy, its original may have sent the edits that the copy takes for unshown. So its
+            // notes on them are ignored.
             let meta = meta.filter(|_| !is_copied(loaded) && view.has_disk());
             rescue.unshown = Unshown::open(meta, identity.writer());
             rescue.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();

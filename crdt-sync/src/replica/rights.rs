@@ -233,7 +233,8 @@ impl<S: Model> Rights<S> {
         let mut missing = 0_u64;
         let mut gave_up = false;
 
-        // Callers are served in order. One waits on only if enough rights exist somewhere and it still has time.
+        // Callers are served in order, from the rights that are `left` here and not kept for others. One waits on only
+        // if enough rights exist somewhere and it still has time. `missing` sums what those want.
         wanted.callers.retain(|caller| {
             let outcome = Outcome::Rights { here: left, elsewhere: total - left };
             let is_here = caller.amount <= left;
@@ -252,7 +253,8 @@ impl<S: Model> Rights<S> {
         // Track who grants and who stays silent, as silent replicas are asked last.
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
         if have_arrived {
-            // Rights have arrived, so the retries start anew. Whoever has granted some is no longer silent.
+            // Rights have arrived, so the retries start anew. Whoever has granted more than it had when it was asked is
+            // no longer silent.
             wanted.questions = 0;
             wanted.again = None;
             wanted.last = None;
@@ -267,6 +269,7 @@ impl<S: Model> Rights<S> {
         } else if (is_due || gave_up)
             && let Some(last) = wanted.last.take()
         {
+            // The replica that was asked last has granted nothing in time.
             if self.silent.len() >= SILENT_MAX {
                 self.silent.clear();
             }
@@ -294,8 +297,9 @@ impl<S: Model> Rights<S> {
         (here, elsewhere)
     }
 
-    /// Asks one holder for `amount` rights. Silent holders come last. Of the others, linked ones come first, and then
-    /// those that have most. Returns when the next request is due, or `None` if nobody could be asked.
+    /// Asks one holder for `amount` rights. Silent holders come last. Of the others, linked ones come first, then those
+    /// whose edits come by a known route, and then those that have most. Returns when the next request is due, or
+    /// `None` if nobody could be asked.
     fn ask_for_rights(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -303,7 +307,7 @@ impl<S: Model> Rights<S> {
         amount: u64,
         now: Now,
     ) -> Option<Steady> {
-        let to = cx.view.id();
+        let me = cx.view.id();
         // After a restart, a replica may write under a temporary id. Rights that come to such an id, or to one that is
         // being given up, would be lost with it.
         let is_id_permanent = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
@@ -320,9 +324,9 @@ impl<S: Model> Rights<S> {
             .filter(|(id, _)| !self.owns_rights_of(cx.view, *id) && !cx.view.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.collect();
         let (holder, _) = holders.iter().copied().min_by_key(rank)?;
-        let granted = counter.granted_by(holder, to);
+        let granted = counter.granted_by(holder, me);
         let link = Self::link_towards(cx, holder, None)?;
-        let ask = AskRights { of: holder, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
+        let ask = AskRights { of: holder, to: me, hops: 0, granted, amount, entry: wanted.entry.clone() };
         cx.actions.push((link, ask));
         wanted.asked.insert(holder, granted);
         wanted.last = Some(holder);
@@ -334,7 +338,7 @@ impl<S: Model> Rights<S> {
     }
 
     /// Returns the link by which a replica can be reached: its own, its heir's, the one by which its edits come, or
-    /// any.
+    /// any. The link `but` is never chosen.
     fn link_towards(cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
         let links = cx.view.partners(|link, peer| Some(link) != but && peer.takes_part() && peer.member().is_some());
         let is_there = |link: &&PeerId| cx.view.peers.get(link).is_some_and(|peer| peer.is(replica));
@@ -344,7 +348,7 @@ impl<S: Model> Rights<S> {
         };
         let tests: [&dyn Fn(&&PeerId) -> bool; 3] = [&is_there, &is_heir, &is_route];
         let found = tests.iter().find_map(|fits| links.iter().find(fits)).copied();
-        // Another one each time, as most of them may lead nowhere.
+        // Failing those, draw a link at random, so that retries take other ways. Most of them may lead nowhere.
         found.or_else(|| links.get(cx.draw.below(links.len())).copied())
     }
 
@@ -363,8 +367,9 @@ impl<S: Model> Rights<S> {
     /// can be spared. Returns `None` if the counter is unknown, or this store may be an older copy.
     pub(super) fn grantable(&mut self, view: &View<'_>, state: &S::State, ask: &AskRights<S>, now: Now) -> Option<u64> {
         let counter = state.rights_counter(&ask.entry)?;
-        // If the asker has received more than this replica knows to have granted, this store is an older copy. Others
-        // may have spent the rest of its rights.
+        // `ask.to` is the asker, and `ask.granted` what it has received from the holder `ask.of` so far. If that is
+        // more than this replica knows to have granted, this store is an older copy. Others may have spent the rest of
+        // its rights.
         let on_the_way = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted)?;
         // Subtract the debts of former ids, even if inheriting them failed.
         let available = counter.available(view.id()).min(self.own_rights(view, counter));
@@ -385,7 +390,7 @@ impl<S: Model> Rights<S> {
         let me = view.id();
         let Some(wanted) = self.find(&ask.entry) else { return available };
         // If two replicas wait for each other's rights, the one with the lower id gives way, or neither would ever have
-        // enough.
+        // enough. So while callers wait here, an asker (`ask.to`) with a lower id gets nothing.
         if !wanted.callers.is_empty() && ask.to < me {
             return 0;
         }

@@ -249,6 +249,8 @@ impl Roster {
     pub(crate) fn is_due(&mut self, links: usize) -> bool {
         self.is_late = self.now < self.next;
         if !self.is_late {
+            // The pause has a millisecond for each `LOOKED_AT_PER_MS` members and runs to look at, and one for each
+            // `CROWD` links. Without the cache of unstable dots, all known runs count.
             let for_each_member = |unstable: &DotSet| unstable.run_count().saturating_mul(self.members.len());
             let runs = self.unstable.as_ref().map_or(self.known_runs, for_each_member).min(self.known_runs);
             let for_crowd = if cfg!(crdt_small) { 0 } else { links.min(self.members.len()) / CROWD };
@@ -363,7 +365,8 @@ impl Roster {
 
     /// Returns the earliest time at which a member may fall dormant, or a postponed computation of stability is due.
     pub(crate) fn deadline(&self, after: Duration) -> Option<Steady> {
-        // It may be too early. `fall_dormant` then finds nobody, and raises the bound.
+        // Among many members, use the cached bound `heard_min`. That may give too early a time, at which `fall_dormant`
+        // finds nobody and raises the bound.
         #[cfg(not(crdt_small))]
         if self.members.len() >= CROWD {
             let silent = self.heard_min + after + Duration::from_millis(1);
@@ -382,64 +385,68 @@ impl Roster {
     /// The result is only ever an under-estimate, and never shrinks: a replica is active only once it has all that this
     /// covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
-        let is_crowded = self.known_runs > limits.roster_runs_max / 2;
+        let is_memory_tight = self.known_runs > limits.roster_runs_max / 2;
+
+        // Shortcut for a large group: nothing can become stable while some member has none of the unstable dots.
         #[cfg(feature = "drive")]
-        if !is_crowded && self.is_held_back(mine) {
+        if !is_memory_tight && self.is_held_back(mine) {
             return false;
         }
 
         // When the known dots take too much memory, those that are not here are forgotten.
-        let cut = if is_crowded {
+        let trimmed_bases = if is_memory_tight {
             self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect()
         } else {
             Vec::new()
         };
         for member in self.members.values_mut() {
-            // Claims about what is not here are believed until there are too many of them to keep.
-            let is_due = member.runs_added > KNOWN_RUNS_MAX;
-            if is_due {
+            // A member's claims to dots that are not here are believed until it has too many runs. Counting those is
+            // costly, so it is done only after that many were added.
+            let should_count_runs = member.runs_added > KNOWN_RUNS_MAX;
+            if should_count_runs {
                 member.runs_added = 0;
             }
-            if is_crowded || is_due && member.known.rest().run_count() > KNOWN_RUNS_MAX {
-                member.known.retain(mine, &cut);
+            if is_memory_tight || should_count_runs && member.known.rest().run_count() > KNOWN_RUNS_MAX {
+                member.known.retain(mine, &trimmed_bases);
             }
         }
 
-        if is_crowded {
+        if is_memory_tight {
             self.count_runs();
         }
 
         let mut unstable = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
-        // Members without a base first: they have few writers, and leave little to ask the others about.
+        // Narrow the unstable dots to those that every counting member has. Members without a base go first: they have
+        // few writers, and leave little to ask the others about.
         let counted = |has_base| {
             self.members.values().filter(move |member| member.is_counted && member.known.has_base() == has_base)
         };
-        let mut news = Cow::Borrowed(&unstable);
+        let mut newly_stable = Cow::Borrowed(&unstable);
         for member in counted(false).chain(counted(true)) {
-            if news.is_empty() {
+            if newly_stable.is_empty() {
                 break;
             }
-            news = Cow::Owned(member.known.among(&news));
+            newly_stable = Cow::Owned(member.known.among(&newly_stable));
         }
 
-        let news = news.into_owned();
-        // Cache the dots that are still unstable, if there are many writers. Not in a crowded roster: that is gone
-        // through anyway, and without the cache `is_due` allows for the full cost.
-        if mine.replica_count() > FEW_WRITERS && !is_crowded {
-            unstable.subtract(&news);
+        let newly_stable = newly_stable.into_owned();
+        // Cache the dots that are still unstable, if there are many writers. Not if memory is tight: the whole roster
+        // is then gone through anyway, and without the cache `is_due` allows for the full cost.
+        if mine.replica_count() > FEW_WRITERS && !is_memory_tight {
+            unstable.subtract(&newly_stable);
             self.unstable = Some(if unstable.is_empty() { DotSet::new() } else { unstable });
         }
 
-        if news.is_empty() {
+        if newly_stable.is_empty() {
             return false;
         }
 
         // A retirement is complete once all dots of that replica are stable.
         if !self.unsettled.is_empty() {
-            let writers = news.runs().map(|(writer, ..)| writer);
+            let writers = newly_stable.runs().map(|(writer, ..)| writer);
             self.may_settle.extend(writers.filter(|writer| self.unsettled.contains_key(writer)));
         }
-        self.stable.union_with(&news)
+        self.stable.union_with(&newly_stable)
     }
 
     /// Forgets that these dots are stable, as they name other edits from now on.

@@ -101,8 +101,9 @@ impl Voting {
     /// Otherwise returns whether the same voters have decided all along, so that their Paxos promises still count. If a
     /// revision was skipped, others may have voted in between.
     pub(super) fn follow(&mut self, fields: Option<&Document>, config: &mut Config) -> Option<bool> {
-        let (since, before) = self.electorate.as_ref()?;
-        let (since, after) = Electorate::read(fields?, self.group, *since).filter(|_| !self.is_of_store(config))?;
+        // Each electorate comes with the counter of the commit that named it.
+        let (named_at, before) = self.electorate.as_ref()?;
+        let (since, after) = Electorate::read(fields?, self.group, *named_at).filter(|_| !self.is_of_store(config))?;
         let are_same = after.voters == before.voters && after.revision == before.revision.wrapping_add(1);
         config.voters = Some(after.voters.clone());
         self.electorate = Some((since, after));
@@ -218,10 +219,12 @@ impl Voting {
     pub(super) fn read_claim(&mut self, fields: Option<&Document>, config: &Config, claimed_as: ReplicaId) {
         let count = fields.and_then(|fields| fields.g_set(Document::VOTERS)).map_or(0, |elements| elements.len());
         if count != self.claim_field_len {
-            // Stores may have claimed the scope unaware of each other. The closure says whose claims win then.
+            // Stores may have claimed the scope unaware of each other. The closure says whose claims win then. A store
+            // that may claim only free scopes prefers its own.
             let read = |fields| match self.alone().map(|alone| alone.mandate) {
                 Some(Mandate::Free) => Claim::holding(fields, config.scope, &|store| self.is_own(store, claimed_as)),
-                // Prefer another store's claim, so that this store sees that it has to take over.
+                // One that may claim all scopes prefers another store's claim, so that it sees that it has to take
+                // over.
                 Some(Mandate::All) => Claim::holding(fields, config.scope, &|store| !self.is_own(store, claimed_as)),
                 Some(Mandate::Claimed) | None => Claim::read(fields, config.scope),
             };

@@ -76,7 +76,8 @@ impl<S: Model> Links<S> {
         if !peer.announce.is_empty() {
             let can_wait = is_leaf && dots.is_subset(&peer.acked);
             let announce_after = config.timing.announce_after;
-            // Stability does not wait for the announcements in a large group, so one can cover more.
+            // In a large group (`near` is set), stability does not wait for the announcements to its members. So they
+            // can wait longer, and each covers more edits.
             #[cfg(feature = "drive")]
             let announce_after =
                 announce_after.saturating_mul(if self.near.is_some() && peer.group_member().is_some() { 5 } else { 1 });
@@ -119,17 +120,22 @@ impl<S: Model> Links<S> {
         let retired_hash = roster.retired_digest().1;
         for &(replica, known) in rows {
             let sent = peer.sent_rows.get(&replica).copied();
+
+            // These are the hashes of the base (`.0`) and of the rest. Skip a row that is unchanged, or is about the
+            // peer itself.
             let digests = known.digests();
             if Some(replica) == peer.member() || sent.is_some_and(|sent| sent.digests == digests) {
                 continue;
             }
 
-            // The peer unites what it hears, and a stream loses nothing.
+            // The peer adds each row to what it has heard before, and a stream loses nothing. So on a stream, the base
+            // and the dots of retired replicas are left out if an earlier row has brought them.
             let sent = sent.filter(|_| peer.kind == LinkKind::Stream);
             let has_base = sent.is_some_and(|sent| sent.digests.0 == digests.0);
             let has_retired = sent.is_some_and(|sent| sent.retired == Some(retired_hash));
             let bytes = ID_BYTES + RUN_BYTES * if has_base { known.rest().run_count() } else { known.run_count() };
             if room == bytes_max || bytes <= room {
+                // Remember whether this row has all dots of the retired replicas, so that the next row can omit them.
                 let retired = known.has(roster.retired_dots()).then_some(retired_hash);
                 peer.sent_rows.insert(replica, SentRow { digests, retired });
                 let mut row = if has_base { known.rest().clone() } else { known.to_dot_set() };
@@ -151,17 +157,19 @@ impl<S: Model> Links<S> {
     /// changes as sent. Returns `None` if the peer's table has the same hash, or the link's rate limit is reached.
     pub(crate) fn take_unsent_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
         let peer = self.peers.get_mut(&link)?;
-        let heard = peer.retirements_heard;
+        let peer_hash = peer.retirements_heard;
         // What the rate limit holds back is tried again at the end of the next repair.
-        if heard == Some(roster.retired_digest().1) || !peer.tables.admits(now.steady) {
+        if peer_hash == Some(roster.retired_digest().1) || !peer.tables.admits(now.steady) {
             return None;
         }
-        // On a link that loses frames, earlier rows may not have arrived if the peer's hash differs.
-        let told = if peer.kind == LinkKind::Stream || heard.is_none() { peer.retirements_sent } else { 0 };
-        // The peer's hash may be one that this table had earlier. It then lacks only the changes since.
-        let knows = if told == roster.newest_change() { None } else { heard };
+        // If the link loses frames and the peer has named another hash, earlier changes may not have arrived. They then
+        // count as unsent.
+        let sent_until = if peer.kind == LinkKind::Stream || peer_hash.is_none() { peer.retirements_sent } else { 0 };
+        // If this table once had the peer's hash, the peer lacks only the changes since then. The search for that hash
+        // is skipped if all changes were sent already.
+        let hash_to_find = if sent_until == roster.newest_change() { None } else { peer_hash };
         peer.retirements_sent = roster.newest_change();
-        Some(knows.and_then(|hash| roster.change_with(hash)).unwrap_or(0).max(told))
+        Some(hash_to_find.and_then(|hash| roster.change_with(hash)).unwrap_or(0).max(sent_until))
     }
 
     pub(crate) fn count_repair_bytes(&mut self, link: PeerId, bytes: usize) {

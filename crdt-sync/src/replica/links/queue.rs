@@ -48,11 +48,12 @@ impl<S: Model> Links<S> {
         to: PeerId,
         message: Message<S>,
     ) {
+        // Find the batch that the message has to wait for. Tests can skip that wait, as a deliberate bug.
         let ticket =
             if faulty!(config, ShownBeforeDurable) { journal.durable_ticket() } else { journal.shown_by(me, &message) };
         let Some(peer) = self.peers.get_mut(&to) else { return };
-        // On a link that is not near, an answer may follow an announcement that was made for it, and must not overtake
-        // that.
+        // On a link that is not near, an announcement may have been queued just for this answer, which must not
+        // overtake it. So if anything is held for the peer, the answer waits for the latest batch.
         #[cfg(feature = "drive")]
         let ticket = match &message {
             Message::Answer(_) if !peer.is_near() && peer.held_bytes > 0 => ticket.max(journal.last_ticket()),
@@ -76,7 +77,7 @@ impl<S: Model> Links<S> {
                     let busy = Answer { verdict: Verdict::Busy, frontier: DotSet::new(), ..answer };
                     return self.enqueue(config, journal, me, to, Message::Answer(busy));
                 }
-                // These are sent only once on a stream.
+                // On a stream, these are not repeated, so they must not be dropped.
                 Message::Ask(_) | Message::Slot(SlotMessage::Propose { .. } | SlotMessage::Proposed { .. })
                     if peer.kind == LinkKind::Stream => {}
                 Message::Ask(_) | Message::Slot(_) => return,
@@ -132,8 +133,9 @@ impl<S: Model> Links<S> {
         self.pieces.pop()
     }
 
-    /// Encodes the next ready message into frames for [`poll_transmit`](Self::poll_transmit). `postmark` names the run
-    /// that made its own edits. If it is too long for the link, it is dropped, and the peer is left to a repair.
+    /// Encodes the next ready message into frames for [`poll_transmit`](Self::poll_transmit). A message that is too
+    /// long for the link is dropped, and the peer is left to a repair. `postmark` names the run of this replica that
+    /// made the own edits in the message.
     pub(crate) fn encode_next(
         &mut self,
         config: &Config,
@@ -145,7 +147,8 @@ impl<S: Model> Links<S> {
         let Some((peer, mut message)) = self.ready.pop_front() else { return };
         // The link may have gone, and what was said on it with it.
         let Some(link) = self.peers.get_mut(&peer) else { return };
-        // The introduction was queued before the driver said what the link is for.
+        // The introduction was queued before the driver said what the link is for. So the feature bits that depend on
+        // that are set only now.
         if let Message::Open(open) = &mut message
             && link.is_repaired_at_once
         {
@@ -193,6 +196,8 @@ impl<S: Model> Links<S> {
         }
 
         let bytes = frame.len() + rest.iter().map(Vec::len).sum::<usize>();
+
+        // `pieces` is a stack, so the frames go in backwards: `frame` leaves first, and then `rest` in order.
         self.pieces.extend(rest.into_iter().rev().map(|frame| Transmit { peer, frame }));
         stats.sent(&message, bytes);
         if Tier::of(&message) == Tier::Repair {
@@ -203,13 +208,15 @@ impl<S: Model> Links<S> {
         if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {
             return self.pieces.push(Transmit { peer, frame });
         }
+
+        // The frame is too long for one datagram, so it is cut into several.
         crate::wire::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
     }
 
     /// Ends a link in place of a frame that its peer is too old to read, and tells the peer to update. Sending the
     /// frame without the new entries would say that they were removed.
     fn ask_for_update(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
-        // Later frames may build on the ids and bytes of that one.
+        // Drop all that is queued for the peer, as it may refer to ids and bytes of the frame that is not sent.
         self.ready.retain(|(to, _)| *to != peer);
         self.held.retain(|held| held.peer != peer);
         self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held_bytes));

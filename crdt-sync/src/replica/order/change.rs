@@ -141,12 +141,15 @@ impl<S: Model> Order<S> {
     ) -> Option<(Ask, Vec<PeerId>)> {
         // This replica answers for itself if it is a voter that has forgotten nothing, or a new voter. It has its own
         // edits already, so that answer names no dots.
-        let counts = (self.knows_edits(view) || view.is_successor()) && !self.would_stay_in_doubt(view);
+        let answers_itself = (self.knows_edits(view) || view.is_successor()) && !self.would_stay_in_doubt(view);
         let attempt = self.change.attempt.as_mut().filter(|attempt| attempt.asks_at <= now.steady)?;
         attempt.asks_at = now.steady + view.config.timing.ask_again;
-        if counts {
+        if answers_itself {
             attempt.handover.hear(view.id(), DotSet::new());
         }
+
+        // `everybody` lists the old and the new voters. `tell` asks them to name their newest dots, and the stamp says
+        // which change the question is about.
         let is_awaited = |id| sealed.everybody().any(|other| other == id) && !attempt.handover.has_heard(id);
         let call = attempt.call.0;
         let voters = Some(sealed.stamp());

@@ -63,10 +63,11 @@ impl<S: Model> Order<S> {
     pub(crate) fn campaign(&mut self, cx: &mut Context<'_, S>, now: Now) -> bool {
         let here = cx.view.here();
 
-        // Start the timer after which a record that was accepted for the open slot is overdue.
+        // Start the timer after which a record that was accepted for the open slot is overdue. `here.at` is the counter
+        // of the last commit here, and so identifies the open slot, which follows it.
         if self.seat.vote.open(here.at).is_none() {
             self.overdue = None;
-        } else if self.overdue.is_none_or(|(at, _)| at != here.at) {
+        } else if self.overdue.is_none_or(|(timed_slot, _)| timed_slot != here.at) {
             // The wait is random, so that the voters that have accepted it do not all campaign at once.
             let wait = cx.draw.between(2 * cx.view.config.timing.ask_again, 4 * cx.view.config.timing.ask_again);
             self.overdue = Some((here.at, now.steady + wait));
@@ -97,6 +98,8 @@ impl<S: Model> Order<S> {
     /// Offers a record for the open slot, once a majority has promised: one that may have been chosen already, or else
     /// the next proposal in turn. This voter accepts it itself, and asks the others to.
     pub(crate) fn offer_next(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        // `offer` prefers a record that the promises have named to the waiting proposal. It offers nothing while a
+        // cause of the record is missing here, as the other voters could not fetch that cause from this one.
         let waiting = self.next_in_turn(cx.view, now);
         let is_ready = |record: &Arc<Record<S>>| missing_cause(record, cx.view.received, Mode::Causal).is_none();
         let Some(record) = self.seat.offer(&cx.view.here(), waiting, is_ready) else { return };
@@ -109,8 +112,8 @@ impl<S: Model> Order<S> {
         self.write_vote(cx);
     }
 
-    /// Returns whether a voter has a later slot open. The one that is open here is decided then: to lead would only
-    /// depose whoever does, and the missing record is asked for like any other.
+    /// Returns whether a linked voter has a commit that is missing here. The slot that is open here is then decided
+    /// already. A campaign would only depose the present leader, and the missing record is fetched like any other.
     fn is_behind(view: &View<'_>) -> bool {
         let group = view.voting.group();
         let slot = view.slot();
@@ -140,6 +143,7 @@ impl<S: Model> Order<S> {
             return;
         }
 
+        // When the retry timer `again` fires, forget which links were asked, so that they are asked once more.
         if self.again.is_some_and(|again| again <= now.steady) {
             self.again = None;
             self.asked.clear();
@@ -154,9 +158,9 @@ impl<S: Model> Order<S> {
 
         let here = cx.view.here();
         let others = here.voters().iter().filter(|voter| **voter != here.me);
-        let is_open = others.into_iter().any(|voter| self.seat.question(*voter, &here).is_some());
+        let has_requests = others.into_iter().any(|voter| self.seat.question(*voter, &here).is_some());
         // A leader with nothing to ask saves the pass over all links.
-        let links = if is_open { cx.view.voter_links() } else { Vec::new() };
+        let links = if has_requests { cx.view.voter_links() } else { Vec::new() };
         for link in links {
             let voter = cx.view.peers.get(&link).and_then(Peer::member);
             let voter = voter.filter(|_| !self.asked.contains_key(&link));
@@ -169,7 +173,7 @@ impl<S: Model> Order<S> {
 
         // The timer also runs if there is work but nothing could be offered, so that such a campaign ends, too.
         let is_stuck = !self.seat.has_offered(&cx.view.here()) && self.has_to_lead(cx.view, now);
-        if !is_open && !is_stuck {
+        if !has_requests && !is_stuck {
             self.again = None;
         } else if self.again.is_none() {
             self.again = Some(now.steady + cx.view.config.timing.ask_again * (1 << self.tries));

@@ -187,6 +187,7 @@ impl<S: Model> Order<S> {
     ) -> Result<Call, EditError> {
         let call = (cx.next_call)();
         // The mark tells apart two callers that make the same edit at the same moment. Only one of them wins the slot.
+        // It is unique, as `instance` is a random number of this run.
         let mark = cx.view.identity.instance().wrapping_add(call.0).to_le_bytes().to_vec();
         record.extensions.push(Extension { tag: MARK, bytes: mark });
 
@@ -258,15 +259,16 @@ impl<S: Model> Order<S> {
         let within = Duration::from_millis(within_ms.into()).min(WITHIN_MAX);
         let by = now.steady + within;
         let origin = Origin::Peer(from, call);
-        if let Some(known) = self.proposals.waiting.iter_mut().find(|proposal| proposal.origin == origin) {
-            known.by = by;
+        if let Some(repeated) = self.proposals.waiting.iter_mut().find(|proposal| proposal.origin == origin) {
+            repeated.by = by;
             return;
         }
 
         let bytes = record.encode().len();
         let others = self.proposals.waiting.iter().filter(|one| matches!(one.origin, Origin::Peer(..)));
-        let (count, all) = others.fold((0, bytes), |(count, all), other| (count + 1, all + other.bytes));
-        if count >= OTHERS_MAX || all > OTHERS_BYTES_MAX {
+        let (count, total_bytes) =
+            others.fold((0, bytes), |(count, total_bytes), other| (count + 1, total_bytes + other.bytes));
+        if count >= OTHERS_MAX || total_bytes > OTHERS_BYTES_MAX {
             return cx
                 .actions
                 .push(Action::Send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy })));

@@ -66,9 +66,9 @@ impl Turns {
             one.lost = lost;
             one.times = one.times.saturating_add(1);
 
-            // The wait is brief at first, and long after repeated losses. A caller whose record came within its last
-            // wait gets the long one again, however long the decision took. One that was late gets it only now and
-            // then.
+            // The wait is brief until the caller has lost `PASSED_MAX` slots in a row, and long then. `more` counts the
+            // losses after that. The caller gets the long wait again if its record came within the last wait, and
+            // otherwise only at every `LATE_EVERY`th loss.
             match one.times.checked_sub(PASSED_MAX) {
                 None => one.awaited_until = self.brief.end_in(open, now + BRIEF),
                 Some(more) if more.is_multiple_of(LATE_EVERY) || came < one.awaited_until => {

@@ -131,6 +131,8 @@ impl<S: Model> Order<S> {
     /// If the record's causes are missing, the offer with the highest ballot waits for them. So a voter that has
     /// accepted a record can also hand on all that it depends on.
     pub(crate) fn take_offer(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot, record: Arc<Record<S>>) {
+        // Both numbers are counters of commits: `at` of the one that the offered record follows, and `slot` of the last
+        // one here. If `at` is lower, the offered slot is decided already, and the reply needs no causes.
         let at = record.own.first - 1;
         let slot = cx.view.slot();
         let lacks = missing_cause(&record, cx.view.received, Mode::Causal).is_some();
@@ -141,6 +143,8 @@ impl<S: Model> Order<S> {
             return;
         }
 
+        // A repeated offer is answered again, but not stored again. There is no reply if the vote is doubted, or an
+        // earlier slot is still open here.
         let is_known = self.seat.vote.open(slot).is_some_and(|accepted| accepted.ballot == ballot);
         let Some(reply) = self.seat.accept(ballot, at, record, &cx.view.here()) else { return };
         if matches!(reply, Reply::Accepted { .. }) && !is_known {

@@ -116,7 +116,7 @@ impl Growth {
 /// Returns whether a reader sees nothing of the new entries, as after a removal from an `LwwMap`. Such a removal adds
 /// bytes, and must still pass when the data is at its quota.
 pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) -> bool {
-    // An item of a list shows because of the tombstone in it.
+    // `Index` is an item of a list that appears only because the tombstone lies in it, so it counts as nothing.
     let shows_nothing =
         |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
     let added = delta.restrict(&moves.added);
@@ -162,6 +162,8 @@ impl Gauge {
     /// Returns the size, exact enough to compare it with `mark`. The state is measured only if there is no estimate
     /// yet, or if a large error or unmeasured removals could put the estimate on the wrong side of `mark`.
     pub(super) fn read<S: Model>(&mut self, state: &S::State, mark: u64) -> u64 {
+        // An error matters if it is more than a small part of the size, and reaches as far as `mark`. Unmeasured
+        // removals only lower the size, so they matter only if the estimate is above `mark`.
         let is_unsure = |bytes: u64| {
             self.error > bytes / ERROR_PART && self.error >= bytes.abs_diff(mark) || self.has_shrunk && bytes > mark
         };

@@ -36,6 +36,7 @@ impl<S: Model> Checkpoints<S> {
     pub(super) fn load(data: DataType<S>, mut bytes: &[u8], unshown: &DotSet) -> Self {
         let mut all = Vec::new();
         while !bytes.is_empty() {
+            // `last` gives the counter at which the unshown edits of that id begin, or 0 if it has none.
             let is_unshown = |first: Dot| (1..=first.counter()).contains(&unshown.last(first.replica()));
 
             // If the edits of one checkpoint were shown, so were those of all earlier ones.

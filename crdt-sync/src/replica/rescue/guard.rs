@@ -117,6 +117,7 @@ impl<S: Model> Rescue<S> {
             }
         }
 
+        // Have the next batch rewrite the stored checkpoints, even if none is left.
         self.unshown.has_stored_checkpoints = true;
         self.has_new_checkpoints = true;
         cx.actions.push(Action::SaveMeta);
@@ -158,6 +159,7 @@ impl<S: Model> Rescue<S> {
             self.first_of_this_run(state, record.own.replica).filter(|first| first.counter() == record.own.first);
         let hashed = first.map(|first| (first, record.hash64()));
         if let Some(hashed) = hashed {
+            // Drop the hashes of checkpoints that are gone, and an older hash for the same dot.
             let firsts = self.checkpoint_firsts(state);
             self.guard.hashes.retain(|(first, _)| firsts.contains(first) && *first != hashed.0);
             self.guard.hashes.push(hashed);

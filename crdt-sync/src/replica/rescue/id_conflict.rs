@@ -86,8 +86,9 @@ impl<S: Model> Rescue<S> {
             && !faulty!(view.config, UnshownUnchecked)
     }
 
-    /// Returns whether a peek at the peer's entries could tell more than is known. Once another run is known to clash
-    /// with this run's `first` dot, it could not: entries could only show that the clash begins in an earlier opening.
+    /// Returns whether a peek at the peer's entries, from the checkpoint `first` on, could tell more than is known. A
+    /// peek can show that another run has used the id, or that the clash begins in an earlier opening. So it is useless
+    /// if another run is known already, and `first` belongs to the present opening.
     pub(crate) fn is_unclear(&self, state: &S::State, first: Dot) -> bool {
         self.suspicion.other_run.is_none() || self.first_of_this_run(state, first.replica()) != Some(first)
     }
@@ -135,22 +136,25 @@ impl<S: Model> Rescue<S> {
 
     /// Notes what a peek at a peer's entries has shown: from which dot on another run must have made the peer's edits.
     pub(crate) fn note_sight(&mut self, view: &View<'_>, state: &S::State, sight: Sight) {
-        // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
-        let is_vouched =
+        // With the guard on, the driver reports whenever edits leave. So the edits of this run are known to be unsent,
+        // unless the store was copied while it was open.
+        let is_known_unsent =
             |first: Dot| self.guard.is_on() && self.first_of_this_run(state, first.replica()) == Some(first);
         let made_elsewhere = match sight {
             Sight::Nothing => return,
             Sight::Differs(dot) => Some(dot),
-            // A tab of an earlier release may have sent them and left no mark. To move them would bring back what was deleted since.
+            // In a store that tabs share, a tab of an earlier release may have sent the edits without noting that. The
+            // peer may have deleted them since, and a move would bring them back.
             Sight::Empty(_) if self.guard.is_shared() && self.suspicion.other_run.is_none() => None,
-            // The peer has no entry left under these dots, so a move could make nothing count twice.
+            // The peer has no entry left under these dots, so a move could make nothing count twice. It is enough that
+            // the store has kept this id, and so takes itself for the newest writer under it.
             Sight::Empty(first) => {
-                Some(first).filter(|first| is_vouched(*first) || self.guard.has_kept(first.replica()))
+                Some(first).filter(|first| is_known_unsent(*first) || self.guard.has_kept(first.replica()))
             }
 
             // The peer has entries only where there are none here. That counts only if no copy of a store could have
             // sent them.
-            Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !view.has_disk()),
+            Sight::Unlike(first) => Some(first).filter(|first| is_known_unsent(*first) && !view.has_disk()),
             Sight::Unclear => None,
         };
         if let Some(made_elsewhere) = made_elsewhere {
@@ -171,12 +175,16 @@ impl<S: Model> Rescue<S> {
     /// Returns the greatest dot of that id that peers have named so far, or `None` if this peer names no unshown dot.
     pub(crate) fn note_signs(&mut self, state: &S::State, shown: &Shown<'_, S>) -> Option<Dot> {
         let reissuable = self.reissuable(state);
+
+        // An opening is lost if the peer has heard it get further than this store knows. Its last counter counts like a
+        // dot that the peer has named.
         let lost: Vec<Opening> =
             shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
         let lost_of = |id| lost.iter().filter(move |heard| heard.replica == id);
         let last_of = |id| lost_of(id).map(|heard| heard.last).fold(shown.dots.last(id), u64::max);
 
-        // Whoever has an edit of a later id has the same edits of the earlier ones.
+        // Search from the newest checkpoint, as a peer that has an edit of a later id has the same edits of the earlier
+        // ids.
         let names = |first: Dot| Dot::new(first.replica(), last_of(first.replica())).filter(|last| *last >= first);
         let named = self.checkpoint_firsts(state).into_iter().rev().find_map(names)?;
         let id = named.replica();
@@ -223,10 +231,12 @@ impl<S: Model> Rescue<S> {
     pub(crate) fn clash_by_signs(&self, view: &View<'_>, state: &S::State) -> Option<Dot> {
         let other_run = self.suspicion.other_run?;
         match self.suspicion.made_elsewhere {
+            // Both runs have made this dot: take the last checkpoint at or before it.
             Some(made) if view.received.contains(made) => {
                 let of_id = self.checkpoint_firsts(state).into_iter().filter(|first| first.replica() == made.replica());
                 of_id.reduce(|earlier, later| if later <= made { later } else { earlier })
             }
+            // Otherwise take the checkpoint of this run, if the other run has got as far as its first dot.
             _ => self.first_of_this_run(state, other_run.replica()).filter(|first| *first <= other_run),
         }
     }

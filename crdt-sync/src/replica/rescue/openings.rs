@@ -66,22 +66,26 @@ impl Heard {
     /// pushes out the opening of another id that a writer has named itself.
     fn add(&mut self, new: Opening, is_from_writer: bool) -> bool {
         let Self(rows) = self;
-        let known = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
-        if new.nonce == NO_OPENING || new.last <= known.map_or(0, |at| rows[at].last) {
+        let known_index = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
+
+        // `NO_OPENING` is reserved for stored rows of another kind, and names no opening.
+        if new.nonce == NO_OPENING || new.last <= known_index.map_or(0, |index| rows[index].last) {
             return false;
         }
 
         // Make room: replace the same opening, or the least advanced one of this id, or else the oldest of all.
-        let mut place = known.unwrap_or(0);
-        if let Some(at) = known {
-            rows.remove(at);
+        let mut freed_index = known_index.unwrap_or(0);
+        if let Some(index) = known_index {
+            rows.remove(index);
         } else if rows.iter().filter(|old| old.replica == new.replica).count() >= PER_ID_MAX {
             let of_id = rows.iter().enumerate().filter(|(_, old)| old.replica == new.replica);
-            let Some((oldest, _)) = of_id.min_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last) else {
+            let Some((least_advanced, _)) =
+                of_id.min_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last)
+            else {
                 return false;
             };
-            rows.remove(oldest);
-            place = oldest;
+            rows.remove(least_advanced);
+            freed_index = least_advanced;
         } else if rows.len() >= HEARD_MAX {
             if !is_from_writer {
                 return false;
@@ -89,7 +93,7 @@ impl Heard {
             rows.remove(0);
         }
 
-        rows.insert(if is_from_writer { rows.len() } else { place }, new);
+        rows.insert(if is_from_writer { rows.len() } else { freed_index }, new);
         true
     }
 
@@ -119,6 +123,7 @@ impl Openings {
         ids: impl Iterator<Item = (ReplicaId, u64)>,
         now: Steady,
     ) -> Self {
+        // The store keeps other lists among its openings, in rows with the nonce `NO_OPENING`.
         let without_markers =
             |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
         let (own, heard) =
@@ -128,8 +133,8 @@ impl Openings {
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();
 
-        // A copy that takes a fresh id may be the only one that has the last edits of its original. So it remembers
-        // their opening as that of another replica.
+        // If the present id, the last of `ids`, is not the stored one, the store may be a copy. It may be the only one
+        // that has the last edits of its original. So it remembers their opening as that of another replica.
         if let Some(stored_id) =
             meta.map(|meta| meta.replica).filter(|stored_id| ids.last().is_some_and(|(id, _)| id != stored_id))
             && let Some(maker) = openings.maker_of(stored_id, received.last(stored_id))

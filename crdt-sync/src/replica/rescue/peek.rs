@@ -86,6 +86,8 @@ impl<S: Model> Rescue<S> {
             Message::Entries { repair: answered, entries, .. } if *answered == repair => {
                 peek.live.extend(entries.entry_dots().intersection(cx.view.received).iter().filter(is_asked));
                 peek.live.extend(totals_in::<S>(entries, first).iter().filter(is_asked));
+
+                // An equivocation is a dot under which the peer has another entry than this replica.
                 peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
                 return Some(Sight::Nothing);
             }
@@ -101,19 +103,22 @@ impl<S: Model> Rescue<S> {
             cx.actions.push(Action::Send(from, Message::Cancel { repair, reason: CancelReason::Busy }));
         }
 
-        let theirs = peek.received.filter(|_| is_complete).unwrap_or_default();
+        // After a `Cancel`, entries may be missing. The peer then counts as having received nothing, so that their
+        // absence proves nothing.
+        let peer_received = peek.received.filter(|_| is_complete).unwrap_or_default();
 
         // These edits have left already, so a difference can only be reported to the application, which the watch does.
         if !peek.may_move {
-            // After a sync, both have the same entries under the same dots.
-            let only_here = cx.state.live_within(&theirs).difference(&peek.live).iter().find(is_asked);
+            // The two have synced, so equal edits would have left equal entries. An entry that is live only here, under
+            // a dot that the peer has received, is therefore a difference, too.
+            let only_here = cx.state.live_within(&peer_received).difference(&peek.live).iter().find(is_asked);
             self.watch.merged(&DotSet::new(), peek.differs.or(only_here).as_slice(), cx.events);
             return Some(Sight::Nothing);
         }
 
         Some(match peek.differs {
             Some(dot) => Sight::Differs(dot),
-            None if !theirs.contains(first) => Sight::Unclear,
+            None if !peer_received.contains(first) => Sight::Unclear,
             None if peek.live.is_empty() => Sight::Empty(first),
             None if cx.state.live_within(&peek.live).is_empty() => Sight::Unlike(first),
             None => Sight::Unclear,

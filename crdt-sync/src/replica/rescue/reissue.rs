@@ -113,6 +113,7 @@ impl<S: Model> Rescue<S> {
         mut checkpoints: Checkpoints<S>,
         fresh: ReplicaId,
     ) {
+        // A move needs an unused id. That is `fresh`, or one derived from it if the replica writes under `fresh`.
         let is_resumed = view.id() != fresh;
         if is_resumed || !checkpoints.is_empty() {
             checkpoints.begin(state, view.identity.writer());
@@ -206,14 +207,15 @@ impl<S: Model> Rescue<S> {
     pub(super) fn keep_dots_of_opening(&mut self, cx: &mut Context<'_, S>, first: Dot) {
         let Reissue::Possible(checkpoints, _) = &mut self.reissue else { return };
         checkpoints.drop_through(first);
-        let firsts = checkpoints.firsts().collect();
-        let is_last = checkpoints.dots(cx.state).is_empty();
-        if is_last {
+        let remaining_firsts = checkpoints.firsts().collect();
+        let has_no_edits_left = checkpoints.dots(cx.state).is_empty();
+        if has_no_edits_left {
+            // The peer has all the edits, so there is no clash, and nothing is unshown any more.
             self.suspicion.named = None;
             self.show(cx);
             self.keep_dots(cx);
         } else {
-            self.unshown.begin_at(firsts);
+            self.unshown.begin_at(remaining_firsts);
             self.has_new_checkpoints = true;
             cx.actions.push(Action::SaveMeta);
             cx.actions.push(Action::AskForAcknowledgements);
@@ -241,6 +243,9 @@ impl<S: Model> Rescue<S> {
     /// Translates a reader's dots after a move, like [`with_reissued`](Self::with_reissued). A reader may also have
     /// seen the other run's edits under the old dots. So those that are known to exist stay, even if they have not
     /// arrived yet.
+    ///
+    /// If `a:5` to `a:9` were moved and the other run is known to have got to `a:6`, then `a:9` becomes `a:6` and the
+    /// last new dot.
     pub(crate) fn with_reissued_and_taken(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
         for Move { from, taken, to } in &self.moves.done {
             if !dots.is_disjoint(from) {
@@ -278,6 +283,7 @@ impl<S: Model> Rescue<S> {
 
     /// Records that the edits with the dots `from` now have the dots `to`. The remaining edits keep their dots.
     pub(crate) fn note_moved(&mut self, cx: &mut Context<'_, S>, from: DotRun, to: DotRun) {
+        // The other run has used the old dots up to the greatest one that a peer has named, and at least the first.
         let named = core::mem::take(&mut self.suspicion).named.filter(|dot| dot.replica() == from.first().replica());
         let taken = named.map_or(from.first(), |named| named.max(from.first()));
         self.keep_dots(cx);

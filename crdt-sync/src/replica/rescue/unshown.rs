@@ -101,11 +101,15 @@ impl<S: Model> Rescue<S> {
     /// Decides whether a record of own edits that was just closed counts as unshown. It can if there is no open link,
     /// or earlier edits are unshown. If it does not, peers may get it, so all edits keep their dots.
     pub(crate) fn note_unshown(&mut self, cx: &mut Context<'_, S>, own: Own) {
-        // A record names the edits that it was made on. So it waits with them, also if they have another id.
-        let waits = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);
-        // Others may send what is in a shared store. If it cannot move anyway, `watch.rs` looks after it.
-        let is_kept = cx.view.has_disk() && !self.guard.is_shared() || self.may_reissue();
-        if self.unshown.is_on && is_kept && waits && self.unshown.firsts.last(own.replica) == 0 {
+        // A record names the edits that it was made on. So it waits with earlier unshown edits, even those of another
+        // id.
+        let can_wait = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);
+        // Tabs that share the store may send its edits at any time. Such edits, and those without a disk, count as
+        // unshown only while they can still move. Otherwise `watch.rs` looks after them.
+        let is_worth_tracking = cx.view.has_disk() && !self.guard.is_shared() || self.may_reissue();
+
+        // `firsts.last` is 0 if this id has no unshown edit yet.
+        if self.unshown.is_on && is_worth_tracking && can_wait && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
 
@@ -174,19 +178,20 @@ impl<S: Model> Rescue<S> {
         }
         for first in self.unshown.firsts.clone().iter() {
             let id = first.replica();
-            let theirs = theirs.last(id);
-            let mine = cx.view.received.last(id);
-            if theirs < first.counter() {
+            let their_last = theirs.last(id);
+            let own_last = cx.view.received.last(id);
+            if their_last < first.counter() {
                 continue;
             }
 
-            if mine >= first.counter() {
-                let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
+            // The first unshown dot may not be made yet, in which case there is nothing to report.
+            if own_last >= first.counter() {
+                let dots = Own { replica: id, first: first.counter(), last: own_last }.to_dot_set();
                 let entries = cx.state.restrict(&dots).encode();
                 self.suspicion.named.take_if(|named| named.replica() == id);
                 self.watch.forget(&dots);
                 cx.events.push_back(Event::Contested { dots, entries });
-                self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
+                self.unshown.probes.extend(Dot::new(id, their_last.min(own_last)));
             }
 
             // The edits of this id count as shown from now on, while those of other ids stay unshown. Later edits of
@@ -194,7 +199,7 @@ impl<S: Model> Rescue<S> {
             let others = self.unshown.firsts.difference(&[first].into_iter().collect());
             self.show(cx);
             self.unshown.firsts = others;
-            self.unshown.firsts.extend(Dot::new(id, mine + 1).filter(|_| theirs <= mine));
+            self.unshown.firsts.extend(Dot::new(id, own_last + 1).filter(|_| their_last <= own_last));
         }
     }
 
@@ -210,6 +215,8 @@ impl<S: Model> Rescue<S> {
                     return;
                 }
 
+                // Only a permanent replica, and no browser tab, is asked for records. A probe is of use only if the
+                // peer has its dot, and the log here still has the own record to compare.
                 let is_member = peer.member().is_some();
                 self.check_unshown(cx, received);
                 let probes = self.unshown.probes.intersection(received);
@@ -224,7 +231,8 @@ impl<S: Model> Rescue<S> {
                 }
             }
 
-            // A failed repair uses up a try. After the last one, proposed commits stop waiting for this peer, too.
+            // A failed repair (`tier: None`) uses up a try. After the last one, proposed commits stop waiting for this
+            // peer, too.
             RepairAction::Ended { peer, tier: None } => {
                 if let (Some(peer), Some(link)) = (cx.view.peers.get(peer), self.links.get_mut(peer)) {
                     link.tries_left = link.tries_left.saturating_sub(1);

@@ -78,7 +78,8 @@ impl<S: Model> Watch<S> {
                 is_compared: false,
             });
         }
-        // An earlier link may have gone before its answer.
+        // Older doubts move to this link, too, as their own link may have gone before it brought an answer. A record is
+        // requested only if there is an own hash to compare it with.
         self.doubts.iter_mut().for_each(|doubt| doubt.link = link);
         self.doubts.iter().filter(|doubt| doubt.hash.is_some()).map(|doubt| doubt.first).collect()
     }

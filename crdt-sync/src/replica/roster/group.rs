@@ -87,7 +87,8 @@ impl Roster {
         let shared = Base::of(dots.clone());
         self.bases.push(shared.clone());
 
-        // Most members have the same base so far, so each union is made once.
+        // Most members have the same base so far, so each union is made once. Each pair is an old base, and its union
+        // with the new dots.
         let mut unions: Vec<(Arc<Base>, Arc<Base>)> = Vec::new();
         for replica in replicas {
             self.caught_up(*replica, now);
@@ -97,7 +98,7 @@ impl Roster {
                 continue;
             };
 
-            let at = unions.iter().position(|(base, _)| Arc::ptr_eq(base, old)).unwrap_or_else(|| {
+            let index = unions.iter().position(|(base, _)| Arc::ptr_eq(base, old)).unwrap_or_else(|| {
                 let union = Base::union(&shared, old);
                 if !Arc::ptr_eq(&union, &shared) {
                     self.bases.push(union.clone());
@@ -105,7 +106,7 @@ impl Roster {
                 unions.push((old.clone(), union));
                 unions.len() - 1
             });
-            member.known.set_base(unions[at].1.clone());
+            member.known.set_base(unions[index].1.clone());
         }
 
         // `count_runs` frees the bases that no member refers to, so these references must go first.

@@ -94,8 +94,9 @@ impl Known {
         let dots = lacking.as_ref().unwrap_or(dots);
         let runs = dots.run_count();
 
-        // Move to another base if the rest would name too many writers. That looks at all writers, so it is tried only
-        // if the new dots alone name too many, or if a new base may fit the room.
+        // `writers` estimates how many writers the rest would name. Above `MANY_WRITERS`, the member moves to another
+        // base, which shortens its rest. That takes a look at all writers. So it is tried only if the dots bring news,
+        // and either name too many writers by themselves, or a new base may fit the room.
         let writers = dots.replica_count() + if runs <= room { self.rest.replica_count() } else { 0 };
         let may_have_base = dots.replica_count() > MANY_WRITERS || self.run_count_of_base() + writers <= room;
         if writers > MANY_WRITERS && may_have_base && !dots.is_subset(&self.rest) {

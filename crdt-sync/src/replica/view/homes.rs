@@ -29,32 +29,37 @@ impl View<'_> {
     /// offer counts only once all homes have answered, and only if there are no commits here yet. All announcements
     /// that count must agree.
     pub(crate) fn told(&self) -> Told<'_> {
-        let mut homes = 0;
-        let mut heard = 0;
-        let mut all = Vec::new();
+        let mut linked_homes = 0;
+        let mut answered = 0;
+        let mut announcements = Vec::new();
         for (link, home) in self.peers.iter().filter(|(_, peer)| peer.is_home) {
             let answer = self.voting.answer_of(*link);
-            homes += 1;
+            linked_homes += 1;
             // A home that can't announce voters counts as having answered that it has none.
-            heard += usize::from(answer.is_some() || home.open.is_some() && !Self::announces(home));
-            all.extend(answer.and_then(Option::as_ref));
+            answered += usize::from(answer.is_some() || home.open.is_some() && !Self::announces(home));
+            announcements.extend(answer.and_then(Option::as_ref));
         }
 
         // A claim in the state confirms an offer for the same group.
         let claim = self.voting.claim();
         let is_settled = |said: &&Announcement| said.is_settled || claim.is_some_and(|claim| claim.group == said.group);
-        if all.iter().any(is_settled) {
-            all.retain(is_settled);
-        } else if heard < self.voting.homes().max(homes) || homes == 0 && self.voting.announcement().is_some() {
-            // Two unrelated relays would both offer to vote, so the quicker one must not win.
+        if announcements.iter().any(is_settled) {
+            announcements.retain(is_settled);
+        } else if answered < self.voting.homes().max(linked_homes)
+            || linked_homes == 0 && self.voting.announcement().is_some()
+        {
+            // Wait for all homes that the driver connects to: two unrelated relays would both offer to vote, and the
+            // quicker one must not win. While no home is linked, the last announcement still holds.
             return Told::Nothing;
-        } else if !all.is_empty() && (claim.is_some() || self.seen.last(group_of(self.config.scope)) > 0) {
+        } else if !announcements.is_empty() && (claim.is_some() || self.seen.last(group_of(self.config.scope)) > 0) {
+            // There are only offers, although a claim or a commit is here.
             return Told::Outdated;
         }
 
-        let agree =
-            |first: &&Announcement| all.iter().all(|said| said.group == first.group && said.voters == first.voters);
-        all.first().copied().filter(agree).map_or(Told::NoVoters, Told::Voters)
+        let agree = |first: &&Announcement| {
+            announcements.iter().all(|said| said.group == first.group && said.voters == first.voters)
+        };
+        announcements.first().copied().filter(agree).map_or(Told::NoVoters, Told::Voters)
     }
 
     /// Returns whether this replica has voters, or may still learn of some.

@@ -81,6 +81,8 @@ impl View<'_> {
     pub(crate) fn linked_voters(&self) -> Vec<ReplicaId> {
         let Some(voters) = &self.config.voters else { return Vec::new() };
         let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).collect();
+
+        // Sort them, so that duplicates are adjacent.
         linked.order();
         linked.dedup();
         linked

@@ -71,7 +71,7 @@ impl<S: Model> Order<S> {
 
         match fate {
             Fate::Busy => proposal.rests_until = now.steady + PATIENCE,
-            // This voter has taken the proposal over meanwhile.
+            // This voter has taken the proposal over meanwhile, and offers it to the voters itself.
             Fate::Dropped if proposal.is_own_affair => {}
             // The peer has used up the time that it was given.
             Fate::Dropped => proposal.rests_until = proposal.by.min(now.steady + LATER),
@@ -83,6 +83,8 @@ impl<S: Model> Order<S> {
                 if known != Fate::Forgotten || voters.iter().all(|link| proposal.forgotten_by.contains(link)) {
                     proposal.told_fate = Some(known);
                 }
+
+                // The record may have reached the voters, so it can no longer be taken back and reported as dropped.
                 proposal.is_out = true;
                 proposal.rests_until = now.steady + PATIENCE;
             }
@@ -102,6 +104,9 @@ impl<S: Model> Order<S> {
     /// neither the cache nor the log has that record, only a peer's word can tell.
     fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
         let own = proposal.record.own;
+
+        // The first dot of the record names its slot: `own.replica` is the shared id under which commits are written,
+        // and `own.first` the counter. The cache `decided` holds only slots of the present such id.
         let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
         let hash = self
             .proposals
@@ -128,6 +133,9 @@ impl<S: Model> Order<S> {
             } else {
                 proposal.is_void(cx.view).then_some(Fate::Passed)
             };
+
+            // `by` is the deadline. `Origin::Here` is a proposal of this replica, with the call that is `waiting` for
+            // it.
             let is_over = proposal.by <= now.steady;
             let can_be_dropped = !is_decided && !proposal.may_be_out();
             match (&mut proposal.origin, fate) {

@@ -82,6 +82,9 @@ impl<S: Model> Order<S> {
         for at in 0..self.proposals.waiting.len() {
             let proposal = &self.proposals.waiting[at];
             let is_decided = proposal.is_decided(cx.view);
+
+            // Skip a proposal while the peer that was asked last still has time to answer, while it pauses before a
+            // retry, or if this voter offers it to the others itself.
             let is_awaited = proposal.asked_again_at().is_some_and(|again| now.steady < again);
             if is_awaited
                 || proposal.rests_until > now.steady
@@ -96,8 +99,9 @@ impl<S: Model> Order<S> {
                 && (proposal.last_told.is_some() || silent.is_some())
                 && self.reaches_majority(cx.view)
             {
-                // The leader is silent, so this voter offers the proposal itself. If that one leads again later, it
-                // gets its full time again.
+                // The leader has not answered this proposal in time, or is silent on others. So this voter offers the
+                // proposal itself. The silence is forgotten, so that the leader gets its full time for a later
+                // proposal.
                 if let Some(link) = silent {
                     self.proposals.unanswered.remove(&link);
                 }
@@ -108,6 +112,9 @@ impl<S: Model> Order<S> {
             }
 
             let Some(to) = self.whom_to_ask(cx.view, proposal, is_decided, now) else { continue };
+
+            // A stream is sure to deliver a request. `given` is the deadline of an earlier request to this peer that is
+            // still unanswered.
             let is_sure = cx.view.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
             let given = proposal.told.get(&to).copied();
             if given.is_some_and(|until| now.steady < until) && is_sure {
@@ -127,7 +134,8 @@ impl<S: Model> Order<S> {
             // A peer that has missed its deadline without an answer may have offered the record to the voters.
             proposal.is_out |= given.is_some_and(|until| until <= now.steady);
 
-            // A datagram may arrive once more after its answer, so no answer takes it back.
+            // A datagram may arrive a second time, even after the peer has answered that it dropped the proposal. So a
+            // proposal that was sent as a datagram can never be taken back.
             proposal.is_out |= !is_sure;
             proposal.asked += 1;
             proposal.told.insert(to, now.steady + left);
@@ -151,7 +159,8 @@ impl<S: Model> Order<S> {
             return None;
         }
 
-        // Voters that cannot vote at present would otherwise pass it round in a circle.
+        // A replica that never votes, or lacks an earlier commit, can't take the proposal over after the last hop. It
+        // stops forwarding, or such replicas would pass the proposal round in a circle.
         if (!DECIDES || view.lacks_a_slot()) && proposal.hops >= HOPS_MAX {
             return None;
         }
@@ -159,7 +168,7 @@ impl<S: Model> Order<S> {
             return self.leader_link(view).filter(|leader| Some(*leader) != from);
         }
 
-        let last = proposal.last_told.map(|(link, _)| link);
+        let last_asked = proposal.last_told.map(|(link, _)| link);
         let mut links = view.voter_links();
         if links.is_empty() && proposal.hops < HOPS_MAX {
             links = view.partners(|_, peer| peer.takes_part() && peer.member().is_some() && peer.rank == Rank::Server);
@@ -172,9 +181,10 @@ impl<S: Model> Order<S> {
 
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
 
-        // The first attempt prefers a link that answers, and then the one that brought the newest commit first.
-        let next = match last {
-            Some(last) => links.iter().find(|link| **link > last),
+        // A retry goes to the next link in turn. The first attempt prefers a link that is not silent, and then the one
+        // that brought the newest commit first, as the leader is probably there.
+        let next = match last_asked {
+            Some(last_asked) => links.iter().find(|link| **link > last_asked),
             None => {
                 let proposals = &self.proposals;
                 links.iter().min_by_key(|link| (proposals.is_silent(**link, now), Some(**link) != proposals.fastest))
@@ -195,7 +205,8 @@ impl<S: Model> Order<S> {
         let came = if after.is_subset(cx.view.received) { proposal.came } else { now.steady };
         let open = cx.view.slot() + 1;
         let is_new = self.proposals.turns.pass(proposal.caller(), own.first, came, open, now.steady);
-        // The leader has not heard of a record that came too late to be passed on. A distant caller may be late each time.
+        // Tell the leader only of a new loss, of a slot that is decided here, by a record that was never passed on.
+        // Such a record came too late to be sent to the leader, and a distant caller may be that late each time.
         if !is_new
             || own.first >= open
             || proposal.asked > 0
