@@ -224,17 +224,17 @@ impl<'h, O: Object> Search<'h, O> {
         let mut seen = HashSet::from([start.clone()]);
         let mut path = vec![self.visit(start, None)];
 
-        // The calls of the longest dead end, and how far it came in each row.
+        // The calls of the longest dead end (`.0`), and how far it came in each row (`.1`).
         let mut longest = (Vec::new(), Box::from([]));
-        while let Some(last) = path.len().checked_sub(1) {
-            let visit = &mut path[last];
+        while let Some(depth) = path.len().checked_sub(1) {
+            let visit = &mut path[depth];
             if self.rows.iter().zip(&visit.place.done).all(|(row, done)| row.len() == *done as usize) {
                 return Ok(path.iter().filter_map(|visit| visit.call).collect());
             }
 
             let Some((call, place)) = visit.next.pop() else {
-                if last >= longest.0.len() {
-                    longest = (path.iter().map(|visit| visit.call).collect(), path[last].place.done.clone());
+                if depth >= longest.0.len() {
+                    longest = (path.iter().map(|visit| visit.call).collect(), path[depth].place.done.clone());
                 }
                 path.pop();
                 continue;
@@ -263,20 +263,20 @@ impl<'h, O: Object> Search<'h, O> {
             (object, answer)
         };
         let mut next = Vec::new();
-        for (at, call) in self.unknown.iter().enumerate() {
-            if place.happened[at] || !self.may_be_next(*call, &place.done) {
+        for (index, call) in self.unknown.iter().enumerate() {
+            if place.happened[index] || !self.may_be_next(*call, &place.done) {
                 continue;
             }
             let (object, _) = after(*call);
-            // One without an effect explains nothing.
+            // A call of unknown outcome is worth trying only if it changes the object, as it has no answer to explain.
             if object != place.object {
                 let mut happened = place.happened.clone();
-                happened[at] = true;
+                happened[index] = true;
                 next.push((*call, Place { done: place.done.clone(), happened, object }));
             }
         }
 
-        let unknown = next.len();
+        let unknown_count = next.len();
         for (row, call) in self.firsts(&place.done) {
             if !self.may_be_next(call, &place.done) {
                 continue;
@@ -290,7 +290,8 @@ impl<'h, O: Object> Search<'h, O> {
         }
 
         // Try calls that change nothing first, as they can't spoil another answer, and then those that ended earliest.
-        next[unknown..].sort_by_key(|(call, after)| (after.object == place.object, Reverse(self.calls[*call].ended())));
+        next[unknown_count..]
+            .sort_by_key(|(call, reached)| (reached.object == place.object, Reverse(self.calls[*call].ended())));
         Visit { place, call: came_by, next }
     }
 

@@ -268,9 +268,9 @@ impl<S: Enrolled> Oracle<S> {
         self.bind_at(node, &delta, Named::Edit(self.edits.len()))?;
 
         // The edit sees all that its node knows, and is concurrent with every other earlier one.
-        let number = self.writers.get(&writer).copied().unwrap_or(usize::MAX);
+        let writer_number = self.writers.get(&writer).copied().unwrap_or(usize::MAX);
         let knowledge = &mut self.nodes[node];
-        let id = self.execution.issue(number, op, knowledge.known.clone());
+        let id = self.execution.issue(writer_number, op, knowledge.known.clone());
         let unseen = self.execution.len() - 1 - knowledge.known.len();
         self.concurrent_pairs += unseen as u64;
 
@@ -349,7 +349,8 @@ impl<S: Enrolled> Oracle<S> {
             if edit.ticket > ticket {
                 return true;
             }
-            // An edit that was issued again may be on disk under the dots that it had before.
+            // An edit that was issued again may be on disk under the dots that it had before. So this is not checked
+            // until the new dots are flushed, nor for a node that has changed its id after dots were reused.
             if !edit.dots.is_subset(&knowledge.durable) && knowledge.reissued.is_none() && !is_renamed {
                 lied = Some(*id);
             }
@@ -371,7 +372,8 @@ impl<S: Enrolled> Oracle<S> {
     /// If nobody can have seen those, their dots are freed, as the replica may use them again. That is so in a strict
     /// run, and if the caller knows that nothing of this life was shown (`unshown`).
     pub(super) fn stopped(&mut self, node: usize, durable: &DotSet, unshown: bool) -> u64 {
-        // These dots go on naming the edits of others, also if the crash has lost the edits that took them here.
+        // `provisional` has the edits that the node may still issue again. Those of their dots that clash name other
+        // edits elsewhere, so they are never freed.
         let clashing = self.nodes[node].provisional.clashing.clone();
         self.nodes[node].provisional.keep_only(durable);
 
@@ -397,9 +399,9 @@ impl<S: Enrolled> Oracle<S> {
 
         // Free the dots of lost edits of the roster, too.
         if unseen {
-            let nodes = &self.nodes[node];
-            let lost = nodes.received.difference(durable).difference(&clashing);
-            for dot in lost.iter().filter(|dot| nodes.ids.contains(&dot.replica())) {
+            let knowledge = &self.nodes[node];
+            let lost_dots = knowledge.received.difference(durable).difference(&clashing);
+            for dot in lost_dots.iter().filter(|dot| knowledge.ids.contains(&dot.replica())) {
                 if self.names.get(&dot) == Some(&Named::Roster) && !self.safe.contains(dot) {
                     self.names.remove(&dot);
                     self.records.remove(&dot);
@@ -496,6 +498,7 @@ impl<S: Enrolled> Oracle<S> {
         let mut events = BTreeSet::new();
         let mut roster = DotSet::new();
         for dot in new.iter() {
+            // A dot that clashes names this node's own edit here, and another edit everywhere else.
             let own_name = self.nodes[node].provisional.own_name(dot);
             let Some(name) = own_name.or_else(|| self.names.get(&dot).copied()) else {
                 let nameless = || format!("replica {node} has received {dot}, which names no edit");
@@ -524,6 +527,8 @@ impl<S: Enrolled> Oracle<S> {
 
         let knowledge = &mut self.nodes[node];
         knowledge.received.union_with(new);
+
+        // Edits of the roster have no data, so the model only sees their dots.
         knowledge.model.merge(Delta::retiring(roster, DotSet::new()));
         for id in &events {
             let edit = &self.edits[*id];
@@ -611,7 +616,7 @@ impl<S: Enrolled> Oracle<S> {
     /// and on those of its active peers and its group.
     fn check_stable<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         let active: Vec<ReplicaId> = replica.active().map(|(other, _)| other).collect();
-        let before = std::mem::replace(&mut self.nodes[node].active, active);
+        let active_before = std::mem::replace(&mut self.nodes[node].active, active);
 
         // Once an id is retired, the replica no longer waits for that member, nor for those behind it.
         self.is_one_group &= replica.retired().next().is_none();
@@ -619,9 +624,10 @@ impl<S: Enrolled> Oracle<S> {
             return Ok(());
         }
 
-        // A replica that has just caught up may lack what became stable before it counted.
+        // A replica that has just caught up may lack what became stable before it counted. So only those are checked
+        // that were active at the last check, too.
         let new = replica.stable().difference(&self.nodes[node].stable);
-        for (other, _) in replica.active().filter(|(other, _)| before.contains(other)) {
+        for (other, _) in replica.active().filter(|(other, _)| active_before.contains(other)) {
             self.check_belief(node, other, &new, "counts as stable")?;
         }
 

@@ -307,6 +307,8 @@ fn shrink<S: Enrolled>(
     time: Duration,
 ) -> (Schedule<StoreOp<S>>, Violation) {
     let start = Instant::now();
+
+    // `fails` also keeps the candidate's violation, so that the report fits the schedule that is returned.
     let mut fails = |candidate: &Schedule<StoreOp<S>>| {
         let again = run::<S>(candidate).err()?;
         (again.check == violation.check).then(|| violation = again)
@@ -378,9 +380,9 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
 /// field by field.
 fn differing(limits: &Limits) -> String {
     let fields = |limits: &Limits| format!("{limits:?}").split(", ").map(String::from).collect::<Vec<_>>();
-    let told = fields(limits);
+    let actual = fields(limits);
     let usual = fields(&Limits::default());
-    let differ = told.into_iter().zip(usual).filter(|(told, usual)| told != usual).map(|(told, _)| told);
+    let differ = actual.into_iter().zip(usual).filter(|(actual, usual)| actual != usual).map(|(actual, _)| actual);
     let differ = differ.collect::<Vec<_>>().join(", ");
     if differ.is_empty() { "the usual limits".into() } else { differ }
 }

@@ -139,42 +139,42 @@ impl<Op: Arbitrary + Debug> Step<Op> {
     /// Draws a random step, with the widths of the ranges below as weights. Parcels, which carry edits without a link,
     /// are rare unless the replicas begin `apart`, with all links cut.
     pub(super) fn draw(chance: &mut Chance, apart: bool) -> Self {
-        let at = chance.below(8) as usize;
+        let node = chance.below(8) as usize;
         let other = chance.below(8) as usize;
         if apart && chance.percent(40) {
-            return Self::draw_parcel(at, other, chance);
+            return Self::draw_parcel(node, other, chance);
         }
 
         let op = |chance: &mut Chance| Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw()));
         match chance.below(124) {
-            0..34 => Self::Edit(at, op(chance)),
-            34..36 => Self::FailedEdit(at, op(chance)),
+            0..34 => Self::Edit(node, op(chance)),
+            34..36 => Self::FailedEdit(node, op(chance)),
             36..52 => Self::Wait(chance.pick(&[1, 3, 10, 30, 100, 300, 1_000])),
             52..54 => Self::Wait(chance.pick(&[4_000, 15_000, 60_000, 120_000])),
-            54..55 => Self::Flush(at),
-            55..58 => Self::Repair(at, other),
-            58..60 => Self::CutOneWay(at, other),
-            60..64 => Self::Cut(at, other),
+            54..55 => Self::Flush(node),
+            55..58 => Self::Repair(node, other),
+            58..60 => Self::CutOneWay(node, other),
+            60..64 => Self::Cut(node, other),
             64..67 => Self::Heal,
-            67..71 => Self::Break(at, other, chance.pick(&[0, 5, 50, 1_000])),
-            71..77 => Self::Crash(at, chance.below(4) as usize),
-            77..82 => Self::Restart(at),
-            82..83 => Self::Close(at),
-            83..85 => Self::Backup(at),
-            85..87 => Self::Restore(at, chance.pick(&[Marker::Stays, Marker::Gone, Marker::Gone, Marker::Matches])),
-            87..88 => Self::Clone(at, other, chance.pick(&[Marker::Stays, Marker::Gone])),
-            88..90 => Self::JumpClock(at, chance.pick(&[-HOUR_MS, -1_000, 700, HOUR_MS])),
-            90..92 => Self::SlowDisk(at, chance.pick(&[1, 20, 200, 1_000])),
-            92..93 => Self::FailFlush(at),
+            67..71 => Self::Break(node, other, chance.pick(&[0, 5, 50, 1_000])),
+            71..77 => Self::Crash(node, chance.below(4) as usize),
+            77..82 => Self::Restart(node),
+            82..83 => Self::Close(node),
+            83..85 => Self::Backup(node),
+            85..87 => Self::Restore(node, chance.pick(&[Marker::Stays, Marker::Gone, Marker::Gone, Marker::Matches])),
+            87..88 => Self::Clone(node, other, chance.pick(&[Marker::Stays, Marker::Gone])),
+            88..90 => Self::JumpClock(node, chance.pick(&[-HOUR_MS, -1_000, 700, HOUR_MS])),
+            90..92 => Self::SlowDisk(node, chance.pick(&[1, 20, 200, 1_000])),
+            92..93 => Self::FailFlush(node),
             93 if chance.percent(50) => Self::Damage(chance.pick(&[0, 1, 10])),
             93 => Self::Loss(chance.pick(&[0, 10, 50])),
-            94..99 => Self::Hostile(at, chance.pick(&Hostile::ALL), chance.draw()),
-            99 if chance.percent(15) => Self::Relapse(at, op(chance), op(chance)),
-            99 => Self::Retire(at, other),
-            100..108 => Self::Borrow(at),
-            108..113 => Self::GiveBack(at),
-            113 => Self::Vanish(at),
-            _ => Self::draw_parcel(at, other, chance),
+            94..99 => Self::Hostile(node, chance.pick(&Hostile::ALL), chance.draw()),
+            99 if chance.percent(15) => Self::Relapse(node, op(chance), op(chance)),
+            99 => Self::Retire(node, other),
+            100..108 => Self::Borrow(node),
+            108..113 => Self::GiveBack(node),
+            113 => Self::Vanish(node),
+            _ => Self::draw_parcel(node, other, chance),
         }
     }
 
@@ -182,13 +182,13 @@ impl<Op: Arbitrary + Debug> Step<Op> {
     /// timeout in milliseconds.
     pub(super) fn draw_client(chance: &mut Chance) -> Self {
         let client = chance.below(5) as usize;
-        let at = chance.below(8) as usize;
+        let node = chance.below(8) as usize;
         let patience = chance.pick(&[0, 100, 1_000, 4_000]);
         if chance.percent(45) {
             let op = Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw()));
             let ack =
                 chance.pick(&[None, None, Some(Ack::Majority), Some(Ack::All), Some(Ack::Peers(1)), Some(Ack::Active)]);
-            return Self::ClientWrite(client, at, op, ack, patience);
+            return Self::ClientWrite(client, node, op, ack, patience);
         }
 
         let bounded = |ms| Level::bounded(Duration::from_millis(ms));
@@ -206,18 +206,18 @@ impl<Op: Arbitrary + Debug> Step<Op> {
             Level::committed().and(Level::quorum()),
             Level::stable(),
         ]);
-        Self::ClientRead(client, at, level, patience)
+        Self::ClientRead(client, node, level, patience)
     }
 
     /// Draws a commit, or a linearizable read, which has to see all earlier commits. `patience` is its timeout in
     /// milliseconds.
     pub(super) fn draw_commit(chance: &mut Chance) -> Self {
-        let at = chance.below(8) as usize;
+        let node = chance.below(8) as usize;
         let patience = chance.pick(&[20, 300, 1_000, 4_000]);
         if chance.percent(25) {
-            return Self::ClientRead(chance.below(5) as usize, at, Level::linearizable(), patience);
+            return Self::ClientRead(chance.below(5) as usize, node, Level::linearizable(), patience);
         }
-        Self::Commit(at, Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw())), patience)
+        Self::Commit(node, Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw())), patience)
     }
 
     /// The third voter is cut off while the others commit. It commits as soon as it is back.

@@ -141,6 +141,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let mut oracle = Oracle::new(profile.replicas, profile.config.mode, strict, profile.blind.clone());
         oracle.meet_clients(profile.clients, profile.config.voters.clone());
 
+        // Only among servers that are all linked by streams does the oracle demand that stability waits for members
+        // that a writer has not heard of.
         let has_only_streams = profile.links.iter().all(|kind| *kind == crate::types::LinkKind::Stream);
         oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
@@ -377,6 +379,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     fn wake(&mut self, node: usize) -> Result<(), Violation> {
         let at = self.now;
         let place = &mut self.nodes[node];
+
+        // Queued wake-ups are never withdrawn. Ignore one that an earlier wake-up has replaced.
         if place.wake_at.is_none_or(|due| due > at) {
             return Ok(());
         }
@@ -397,7 +401,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let before = replica.received().clone();
         replica.handle_timeout(now);
 
-        // A home retires ids that vanished, by itself.
+        // In a timeout, a server may retire the ids that it had lent to tabs which have vanished. That takes dots of
+        // its own, which the oracle has to know.
         let new = replica.received().difference(&before);
         let own: DotSet = new.iter().filter(|dot| dot.replica() == me).collect();
         if !own.is_empty() {
@@ -461,7 +466,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Event::IdentityLost { dot } => {
                 self.oracle.reported(Some(dot.map_or(self.nodes[node].id, Dot::replica)));
                 self.tally.identities_lost += 1;
-                // Without a dot, it was told that its id is retired or in use.
+                // Without a dot, it was told that its id is retired or in use. With one, some disk must have been
+                // replaced (`rewinds`), or a connection replayed.
                 let has_cause = dot.is_none() || self.oracle.commits.rewinds > 0 || self.oracle.deceived;
                 self.oracle.blind.holds(Check::Peace, has_cause, || format!("replica {node} did not make {dot:?}"))?;
                 let wait = self.chance.below(50);
@@ -556,14 +562,15 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
         self.oracle.has_page_restarted |= self.nodes[node].was_page;
 
-        // Tabs run natively, in pages with a store of their own, and in pages that share one.
+        // Tabs run natively (0), in pages with a store of their own (1), and in pages that share one (2).
         if let (crate::types::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
             self.nodes[node].was_page = true;
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }
 
-        // Where machines stop, most replicas spare links, as `tcp::join` does. The other profiles stand for links made by hand.
+        // In profiles whose machines stop, three of four replicas send edits only to a few neighbours, as after
+        // `tcp::join`. The other profiles stand for links that are made by hand.
         #[cfg(feature = "drive")]
         if self.profile.machines_stop && seed[1] % 4 > 0 {
             replica.bound_links();
@@ -578,6 +585,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.opened(node, &replica, place.disk.received());
         place.replica = Some(replica);
         self.drain(node)?;
+
+        // Give a server ids to lend to tabs, join the external message system if there is one, and reconnect.
         self.offer_ids(node)?;
         self.join_engine(node)?;
         self.raise_links(node);
@@ -606,7 +615,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.crashes_kept_part += u64::from(kept > 0 && lost > 0);
         self.oracle.durable(node, place.disk.received());
 
-        // Nothing of this life was on the disk, so nothing of it could be shown, not even on trust.
+        // If no batch of this life has reached the disk, none of its edits can have been sent, not even in lease mode,
+        // which sends edits before they are durable.
         let unshown = kept == 0 && place.flushed == Ticket::default();
         self.tally.edits_lost += self.oracle.stopped(node, place.disk.received(), unshown);
         self.add_stats(&stats);

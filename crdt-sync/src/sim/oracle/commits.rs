@@ -84,13 +84,16 @@ impl<S: Enrolled> Oracle<S> {
     /// Checks that each slot gets one record, that it was proposed, and that nobody was told that it was dropped. The
     /// first time, the commit becomes an edit like any other.
     pub(in crate::sim) fn decided(&mut self, node: usize, own: Own, hash: u64) -> Result<(), Violation> {
-        let before = self.commits.slots.get(&own.first).copied();
+        let earlier_hash = self.commits.slots.get(&own.first).copied();
         let in_doubt = self.is_order_in_doubt();
-        self.blind.holds(Check::OneCommit, in_doubt || before.is_none_or(|before| before == hash), || {
-            format!("replica {node} takes another record for the slot of {own:?} than somebody before it")
-        })?;
+        self.blind.holds(
+            Check::OneCommit,
+            in_doubt || earlier_hash.is_none_or(|earlier_hash| earlier_hash == hash),
+            || format!("replica {node} takes another record for the slot of {own:?} than somebody before it"),
+        )?;
 
-        // Whoever can speak in a caller's name can propose its record again.
+        // A stranger that replays a caller's connection proposes its record again. So a commit that was taken back may
+        // then take effect after all.
         if self.deceived && self.commits.withdrawn.remove(&hash) {
             self.commits.dropped.remove(&hash);
             self.commits.told.begin_commit(hash, self.now, own.last - own.first + 1);
@@ -99,9 +102,9 @@ impl<S: Enrolled> Oracle<S> {
         self.blind.holds(Check::CommitStays, in_doubt || !self.commits.dropped.contains(&hash), || {
             format!("replica {node} takes a record for {own:?} that somebody was told never takes effect")
         })?;
-        if let Some(before) = before {
+        if let Some(earlier_hash) = earlier_hash {
             // Voters that had forgotten the slot have decided it again, so its dots name two edits.
-            if in_doubt && before != hash {
+            if in_doubt && earlier_hash != hash {
                 self.rewound = true;
                 self.tainted = true;
             }

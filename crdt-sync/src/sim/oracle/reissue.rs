@@ -101,10 +101,11 @@ impl<S: Enrolled> Oracle<S> {
         })?;
         self.keep_dots_before(node, &[from.first()])?;
 
-        // Move the edits to their new dots. If the old ones may live on elsewhere, the run is tainted instead.
+        // Move the edits to their new dots. The run is tainted instead if the old ones may live on in a copy of the
+        // disk, or if it was a stranger, and no disk that was put back, that caused the move.
         let old = DotSet::from_iter([from]);
-        let made = &self.nodes[node].provisional;
-        if !made.copied.is_disjoint(&old) || self.tainted || !self.rewound {
+        let provisional = &self.nodes[node].provisional;
+        if !provisional.copied.is_disjoint(&old) || self.tainted || !self.rewound {
             self.keep_dots_before(node, &[])?;
             self.rewound = true;
             self.tainted = true;
@@ -138,17 +139,20 @@ impl<S: Enrolled> Oracle<S> {
         let made = std::mem::replace(&mut knowledge.provisional, Provisional::new());
         let Provisional { checkpoints, names, clashing, .. } = made;
         let unknown = || Check::OneDotOneEdit.broken(format!("replica {node} issues {from:?} again, and made others"));
-        let first = checkpoints.into_iter().next().filter(|first| first.dots(&knowledge.model) == Some(from));
-        let mut checkpoint = first.ok_or_else(unknown)?;
+        let oldest = checkpoints.into_iter().next().filter(|oldest| oldest.dots(&knowledge.model) == Some(from));
+        let mut checkpoint = oldest.ok_or_else(unknown)?;
+
+        // Edits under the node's later ids keep their dots. But they may refer to those that move, so they are
+        // rewritten with them.
         names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
 
         // Rolling back yields the running totals that the edits had replaced, which have to be merged again.
         let old = DotSet::from_iter([from]);
         let fresh = to.first().replica();
-        let again = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
+        let reissued_edits = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
         let totals = checkpoint.roll_back(&mut knowledge.model);
         knowledge.model.merge(totals);
-        knowledge.model.merge(&again);
+        knowledge.model.merge(&reissued_edits);
 
         for set in [&mut knowledge.received, &mut knowledge.durable, &mut knowledge.stable] {
             set.subtract(&old);
@@ -159,7 +163,8 @@ impl<S: Enrolled> Oracle<S> {
         knowledge.grew = true;
         self.withdrawn.union_with(&old);
 
-        // A datagram that names the old dots may arrive after the one with the new id.
+        // A datagram that names the old dots may arrive after the one with the new id. Peers then believe that the new
+        // id has those dots, which must not count as a fault.
         self.truth.entry(fresh).or_default().union_with(&old);
 
         // Bind each edit to its new dot. An old dot that clashed goes on naming the other edit.
@@ -172,7 +177,7 @@ impl<S: Enrolled> Oracle<S> {
             }
             self.names.insert(new, name);
             if let Named::Edit(id) = name {
-                self.move_edit(id, dot, new, &again);
+                self.move_edit(id, dot, new, &reissued_edits);
             }
         }
         Ok(())

@@ -195,16 +195,18 @@ impl<S: Enrolled> Oracle<S> {
         let story = |lacks: &DotSet, did: &str| {
             format!("client {client} reads at replica {node} without {lacks:?}, which it had {did} before")
         };
-        let own = lacks_own.is_empty();
-        let read = lacks_read.is_empty();
-        self.blind.holds(Check::ReadYourWrites, own || !promised.read_your_writes, || story(&lacks_own, "written"))?;
-        self.blind.holds(Check::MonotonicReads, read || !promised.monotonic_reads, || story(&lacks_read, "read"))?;
+        let has_writes = lacks_own.is_empty();
+        let has_reads = lacks_read.is_empty();
+        self.blind
+            .holds(Check::ReadYourWrites, has_writes || !promised.read_your_writes, || story(&lacks_own, "written"))?;
+        self.blind
+            .holds(Check::MonotonicReads, has_reads || !promised.monotonic_reads, || story(&lacks_read, "read"))?;
 
         let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
             achieved.guarantees;
         let claims_own = read_your_writes || monotonic_writes;
         let claims_read = monotonic_reads || writes_follow_reads;
-        self.blind.holds(Check::Honest, (own || !claims_own) && (read || !claims_read), || {
+        self.blind.holds(Check::Honest, (has_writes || !claims_own) && (has_reads || !claims_read), || {
             format!("client {client} is told at replica {node}: {achieved}; and lacks {lacks_own:?}, {lacks_read:?}")
         })
     }
@@ -235,14 +237,14 @@ impl<S: Enrolled> Oracle<S> {
         let truth = &mut self.sessions.clients[client];
         let lacks_own = truth.written.difference(received);
         let lacks_read = truth.read.difference(received);
-        // An edit that changed nothing relies on what was there.
+        // An edit that changed nothing relies on what was there, so all of that counts as written by the client.
         truth.written.union_with(if dots.is_empty() { received } else { dots });
         let story =
             |lacks: &DotSet| format!("client {client} writes {dots:?} at replica {node}, which lacks {lacks:?}");
         let follows = |lacks: &DotSet, promised: bool| lacks.is_empty() || !promised || self.has_clashed();
-        let own = follows(&lacks_own, promised.monotonic_writes);
-        let read = follows(&lacks_read, promised.writes_follow_reads);
-        self.blind.holds(Check::MonotonicWrites, own, || story(&lacks_own))?;
-        self.blind.holds(Check::WritesFollowReads, read, || story(&lacks_read))
+        let follows_writes = follows(&lacks_own, promised.monotonic_writes);
+        let follows_reads = follows(&lacks_read, promised.writes_follow_reads);
+        self.blind.holds(Check::MonotonicWrites, follows_writes, || story(&lacks_own))?;
+        self.blind.holds(Check::WritesFollowReads, follows_reads, || story(&lacks_read))
     }
 }

@@ -92,6 +92,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
         let number = client % self.clients.len();
         let client = &mut self.clients[number];
+
+        // A visit is over once its replica has stopped.
         if client.visit.as_ref().is_some_and(|visit| visit.life != self.nodes[visit.node].life) {
             client.visit = None;
         }
@@ -327,9 +329,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     ) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        // The same input may have brought edits that this one is based on.
+        // The same input may have brought edits that this one is based on. The check adds them to the oracle's model
+        // first.
         self.oracle.check_state(node, replica)?;
 
+        // Take the edit's delta from the difference between the states before and after it.
         let before = replica.data::<S>().summary();
         let received = replica.received().clone();
         let edited = with_editor::<S, M, _, _, _, _>(

@@ -45,6 +45,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         );
         let after = (replica.data::<S>().summary(), replica.data::<S>().encode());
         Check::Unchanged.holds(before == after, || format!("to propose a commit has changed replica {node}"))?;
+
+        // The replica and the closure have both succeeded, and `name` is the call that waits for the commit.
         if let Ok(Ok(((), Some(name)))) = proposed {
             if let Some((own, hash, delta)) = replica.proposal(name) {
                 self.tally.contended += u64::from(self.commits.iter().any(|other| other.own.first == own.first));

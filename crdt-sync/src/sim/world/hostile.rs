@@ -146,7 +146,7 @@ fn spoil(overheard: &[Vec<u8>], what: Hostile, chance: &mut Chance) -> Vec<u8> {
         Hostile::Short => frame.truncate(chance.below(frame.len() as u64) as usize),
         Hostile::Long => frame.extend(noise(chance)),
         Hostile::Claims => {
-            // Behind the head of a frame, with a scope and without, or anywhere.
+            // Cut the frame behind its head, which has 3 bytes, or 19 with a scope, or else anywhere.
             let anywhere = chance.below(frame.len() as u64 + 1) as usize;
             frame.truncate(chance.pick(&[3, 19, anywhere]));
             // 2^60, as an integer of nine bytes.

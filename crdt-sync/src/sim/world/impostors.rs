@@ -87,14 +87,17 @@ fn claims<S: Enrolled>(forged: Own, slot: Own, voters: u32) -> Vec<Message<S>> {
     let need = dots.clone();
     let pass_to = vec![replica];
     vec![
+        // Records that have the dot as their own, as a cause, or as removed, and one that retires its id.
         Message::Push(vec![edit(forged, &none, &none)]),
         Message::Push(vec![edit(own, &dots, &none)]),
         Message::Push(vec![edit(own, &none, &dots)]),
         Message::Push(vec![record(own, &none, Payload::Retire { replica, last })]),
+        // Claims that somebody has the dot, that its id is retired, or that a run of that id has got so far.
         Message::Have(dots.clone()),
         Message::Known(vec![(replica, dots.clone())]),
         Message::Retirements(vec![(replica, last)]),
         Message::Heard(Opening { replica, nonce: 1, last }),
+        // A question and a proposal that depend on the dot, and an offer in the name of its id as the leader.
         Message::Ask(Ask { call: 1, voters: None, within_ms: 100, need, tell: false, slot: false, pass_to }),
         Message::Slot(SlotMessage::Propose { call: 2, hops: 0, within_ms: 1_000, value: edit(slot, &dots, &none) }),
         Message::Slot(SlotMessage::Accept { ballot, voters, value: edit(slot, &none, &none) }),

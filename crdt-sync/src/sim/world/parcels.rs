@@ -57,8 +57,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn pack(&mut self, node: usize, which: usize) -> Result<(), Violation> {
         let others = |parcel: &Parcel| parcel.from != node && matches!(parcel.what, What::Request(_));
         let found = self.about(which, others);
-        let request = found.map(|at| &self.parcels[at]);
-        let of = request.and_then(|request| match request.what {
+        let request = found.map(|index| &self.parcels[index]);
+        let packed_for = request.and_then(|request| match request.what {
             What::Request(memory) => Some(memory),
             What::Answer { .. } => None,
         });
@@ -74,8 +74,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         // A parcel exports edits before any peer has said what it has. So the oracle can no longer demand that a
         // restored replica notices a reused dot in time.
         self.oracle.owe(None);
-        self.tally.parcels_for_all += u64::from(of.is_none());
-        self.put(node, What::Answer { of, received }, packed)
+        self.tally.parcels_for_all += u64::from(packed_for.is_none());
+        self.put(node, What::Answer { of: packed_for, received }, packed)
     }
 
     /// Somebody carries a request, and brings back the answer.
@@ -139,6 +139,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn unpack(&mut self, node: usize, which: usize, damage: Damage) -> Result<(), Violation> {
         let others = |parcel: &Parcel| parcel.from != node && matches!(parcel.what, What::Answer { .. });
         let Some(at) = self.about(which, others) else { return Ok(()) };
+
+        // `of` is the node and disk whose request the parcel answers, and `here` this node with its present disk.
+        // `received` is all that the packer had.
         let here = self.memory(node);
         let Parcel { bytes, what: What::Answer { of, received }, .. } = &self.parcels[at] else { return Ok(()) };
         let bytes = damaged(bytes, damage);
@@ -153,7 +156,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let state_after = replica.data::<S>().encode();
         let received_after = replica.received().clone();
 
-        // The parcel may have shown that the store was put back. The oracle checks what the state is then.
+        // The parcel may have shown that the store was put back. The replica has then moved its newest edits to fresh
+        // dots, so their old dots count as missing before the import.
         let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
         let had = received_before.difference(&DotSet::from_iter(moved));
         match taken {

@@ -180,6 +180,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.commits.rewinds += 1;
         self.nodes[node].disk.replace(image, marker);
         self.nodes[node].memory += 1;
+
+        // If nothing shows the replacement, the replica keeps its id, and may make dots a second time.
         if self.nodes[node].disk.looks_untouched() {
             self.tally.rewound += 1;
             self.oracle.rewound = true;

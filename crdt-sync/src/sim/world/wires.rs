@@ -33,7 +33,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.frames += 1;
 
         let link = &mut self.links[number];
-        let before = link.arrives_after[side];
+        let latest_arrival = link.arrives_after[side];
         let fate = link.send(side, &frame, self.now, &self.profile.weather);
         let generation = link.generation;
         match fate {
@@ -41,7 +41,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Fate::Stalls => self.tally.stalled += 1,
             Fate::Arrives(at, again) => {
                 let wait = at - self.now;
-                self.tally.overtaken += u64::from(at < before);
+                self.tally.overtaken += u64::from(at < latest_arrival);
                 let link = &mut self.links[number];
                 link.arrives_after[side] = link.arrives_after[side].max(at);
 
@@ -146,6 +146,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
 
         for side in [first, 1 - first] {
+            // The first `servers` nodes take all others for clients, which may write but not speak for voters.
             let is_to_client = ends[side].node < self.servers && ends[1 - side].node >= self.servers;
             let is_eager = self.has_eager_clients && ends[side].node > ends[1 - side].node;
             self.input(ends[side].node, |replica, now| {
