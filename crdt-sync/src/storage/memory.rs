@@ -41,6 +41,8 @@ impl MemoryStorage {
         }
 
         self.rows.extend(batch.put.iter().cloned());
+
+        // Withdrawn dots are those of own edits that were issued again under a fresh id.
         for set in [&mut self.seen, &mut self.received] {
             set.subtract(&batch.withdrawn);
         }
@@ -74,6 +76,7 @@ impl MemoryStorage {
             *row = (*row).max(*last);
         }
 
+        // `slot` is what this replica has promised and accepted as a voter.
         if batch.slot.is_some() {
             self.slot.clone_from(&batch.slot);
         }

@@ -63,19 +63,21 @@ pub(crate) fn dots_of<'r>(rows: impl IntoIterator<Item = &'r (Dot, Vec<u8>)>) ->
     dots
 }
 
-/// Decodes the row under the key `at`, and checks that it holds exactly the entries that it names. Hash tables are
+/// Decodes the row under `key`, and checks that it holds exactly the entries that it names. Hash tables are
 /// keyed by `seed`.
-pub(crate) fn read<S: Model>(data: DataType<S>, at: Dot, row: &[u8], seed: u64) -> Result<S::Delta, OpenError> {
+pub(crate) fn read<S: Model>(data: DataType<S>, key: Dot, row: &[u8], seed: u64) -> Result<S::Delta, OpenError> {
     let broken = |error| OpenError::Broken { what: "entry", error };
     let (dots, bytes) = match split_shared(row) {
-        None => (core::iter::once(at).collect(), row),
+        None => (core::iter::once(key).collect(), row),
         Some((dots, bytes)) => (DotSet::decode(dots).map_err(broken)?, bytes),
     };
     let limits = DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) };
     let entries = data.decode_within(bytes, limits).map_err(broken)?;
+
+    // The delta must name exactly these dots, have an entry for each, and remove nothing.
     let is_consistent =
         *entries.own() == dots && entries.entry_count() as u64 == dots.len() && entries.retired().is_empty();
-    if is_consistent && first_of(&dots) == Some(at) {
+    if is_consistent && first_of(&dots) == Some(key) {
         return Ok(entries);
     }
     Err(OpenError::Inconsistent("an entry lies under another dot than its own"))

@@ -43,6 +43,7 @@ pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
     for folder in Vec::from_iter(missing).into_iter().rev() {
         match if folder == path { system::create_private_folder(folder) } else { fs::create_dir(folder) } {
             Ok(()) => give_to_folder_owner(folder),
+            // Somebody else has made it meanwhile.
             Err(_) if folder.is_dir() => {}
             Err(error) => return Err(error),
         }

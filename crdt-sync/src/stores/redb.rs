@@ -156,10 +156,14 @@ impl RedbStorage {
         let mut tables = Tables::open(&write)?;
         batches.iter().try_for_each(|batch| tables.apply(batch))?;
         cursor.map(|cursor| tables.set_engine_cursor(cursor)).transpose()?;
+
+        // Store the count of commits and the checksum over all tables in the same transaction.
         tables.seal(commits, &write)?;
         write.commit()?;
         self.commits = commits;
         self.marker.committed(commits)?;
+
+        // `numbers` are the previous marker and the newest one.
         if let (Some(memo), Some([_, marker])) = (&self.memo, self.marker.numbers()) {
             memo.write(Written::now(marker, commits));
         }

@@ -22,14 +22,16 @@ use crate::storage::Loaded;
 /// The memo has the marker and the count of the last commit that this computer made. A store with fewer commits was put
 /// back. One that the memo does not vouch for may be an older copy, and loses `is_newest`.
 pub(super) fn held_against_memo(loaded: Loaded, marker: &Marker, memo: Option<&Memo>, commits: u64) -> Loaded {
+    // `numbers` are the previous marker and the newest one. Without a marker file, `loaded` has no `marker` already.
     let Some(numbers) = marker.numbers() else { return loaded };
     match memo.and_then(Memo::read) {
         Some(last) if last.commits > commits => {
             let commits_missing = loaded.commits_missing.max(last.commits - commits);
             Loaded { marker: None, commits_missing, ..loaded }
         }
+        // A virtual machine that is put back brings an old memo along, and only its clock shows that.
         Some(last) if last.has_clock_jumped() => Loaded { is_newest: false, ..loaded },
-        // A kill may fall between a commit and its memo.
+        // The memo vouches for the store. It may be one commit behind, as a kill may fall between the two writes.
         Some(last) if numbers.contains(&last.marker) && commits - last.commits <= 1 => loaded,
         _ => Loaded { is_newest: false, ..loaded },
     }

@@ -82,7 +82,8 @@ impl DocumentStorage {
     /// `InUse` if it exists but can't be locked. Call [`load`](Self::load) next.
     pub(crate) fn lock(backend: Arc<dyn Backend>, id: ScopeId) -> Stored<Option<Self>> {
         let locked = wait(|done| backend.lock(id, done))?;
-        // This also fails if only a part of it is left.
+        // Without a lock, the document is either missing or locked by somebody else. `has` tells which, and fails if
+        // only a part of the document is left.
         if locked.is_none() && backend.has(id)? {
             return Err(StorageFault::InUse);
         }
@@ -117,6 +118,9 @@ impl DocumentStorage {
 
         self.outline = outline;
         let loaded = replay.loaded();
+
+        // Without `is_newest`, the replica asks its peers before it goes on under its id. Without `marker`, it takes a
+        // fresh id for good.
         Ok(match self.verdict {
             None | Some((Trust::Newest, _)) => loaded,
             Some((Trust::Doubted, _)) => Loaded { is_newest: false, ..loaded },

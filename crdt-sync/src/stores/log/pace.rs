@@ -22,6 +22,8 @@ impl Pace {
     /// wait for many pauses.
     pub(crate) fn next_flush(&mut self, documents: impl Iterator<Item = ScopeId>, opens: bool) -> Instant {
         let now = Instant::now();
+
+        // `note` counts these documents, and returns whether many have changed lately.
         if self.0.note(documents, now) && !opens { now + GATHER } else { now }
     }
 }

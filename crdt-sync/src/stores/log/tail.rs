@@ -25,7 +25,7 @@ const SESSION_GAP_MS: u64 = 2_000;
 /// Chooses the records that a snapshot keeps, from a log that is ordered by time, and keeps that order. `row_bytes` is
 /// the size of the snapshot's rows, which sets the budget for edits.
 pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Vec<LogRecord> {
-    // Both lists have indices into `log`, the newest first.
+    // Both lists have indices into `log`, the newest first. Commits are written under a shared id, the group.
     let is_commit = |at: &usize| is_group(document, log[*at].own.replica);
     let (commits, edits): (Vec<usize>, Vec<usize>) = (0..log.len()).rev().partition(is_commit);
 

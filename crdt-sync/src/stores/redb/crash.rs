@@ -257,7 +257,6 @@ fn edit(
 
         here.flush(at);
         exchange(storage, here, peer, link, at)?;
-        // A group of batches in one flush, too.
         assert!(here.poll_event().is_none(), "events were drained");
         ledger.kept.insert(word);
         ledger.gone.extend(gone);

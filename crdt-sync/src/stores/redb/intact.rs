@@ -37,6 +37,7 @@ pub(super) struct Intact {
 impl Intact {
     /// Reads all that is intact in the file at `path`. Fails if it is not a store, or a newer version wrote it.
     pub(super) fn of(path: &Path) -> Result<Self, StorageFault> {
+        // Damaged pages may lead in a circle, so a scan ends after as many rows as the file could hold.
         let rows_max = fs::metadata(path)?.len() / ROW_BYTES_MIN;
         let is_current = unchecked(path, Format::of) == Some(Some(Format::Current));
         // Without seals, first try a normal load. If all pages pass their checksums, every entry is intact.

@@ -126,15 +126,17 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
     };
 
     let (mut loaded, sum) = content(read, ROWS, format)?;
-    let written = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
-    match written {
-        Some(written) => sum.check(Sum::from_row(written.value()))?,
+    let stored_sum = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
+    match stored_sum {
+        Some(stored_sum) => sum.check(Sum::from_row(stored_sum.value()))?,
         None if format == Format::Unsealed => {}
         None => return Err(StorageFault::Damaged("the sum over its rows is missing".to_owned())),
     }
 
-    let inside = loaded.meta.as_ref().map(|meta| meta.marker);
-    loaded.marker = marker.number(commits, inside);
+    // The replica compares `loaded.marker` with the number in the store. It is `None` if the marker file is missing or
+    // a copy, or counts more commits. After a restart of the computer, the store may be an older copy even so.
+    let marker_in_store = loaded.meta.as_ref().map(|meta| meta.marker);
+    loaded.marker = marker.number(commits, marker_in_store);
     loaded.is_newest = !marker.restarted();
     loaded.commits_missing = marker.commits_missing(commits);
     Ok(loaded)

@@ -107,6 +107,8 @@ pub(crate) fn salvaged<S: DotStore>(found: &Causal<S>, loaded: &Loaded) -> Optio
     if lacking.is_empty() {
         return None;
     }
+
+    // The batch marks only the dots of these entries as seen, so that no other entry counts as removed.
     let mut batch = Batch::rescued(Rows::of::<S>(&|dots| found.restrict(dots), &lacking).put, None);
 
     // The frontier, the newest dots in causal order, replaces the stored one. So it has to cover the old data too.

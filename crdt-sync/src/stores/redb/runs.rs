@@ -21,27 +21,28 @@ pub(super) fn add(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), redb::Stora
 /// Adds the counters `first..=last` of a replica to the table. Stored runs that overlap or adjoin them are merged into
 /// one row with them.
 fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u64) -> Result<(), redb::StorageError> {
-    // The last run that begins no later than this one, if it reaches it.
+    // Merge the last stored run that begins no later than the new one, if it reaches that.
     if let Some(row) = table.rows().range::<&Key>(&key(replica, 0)..=&key(replica, first))?.next_back() {
-        let (at, end) = row?;
-        if end.value().saturating_add(1) >= first {
-            first = parse(*at.value()).1;
-            last = last.max(end.value());
+        let (stored_key, stored_last) = row?;
+        if stored_last.value().saturating_add(1) >= first {
+            // A key is the replica and the first counter.
+            first = parse(*stored_key.value()).1;
+            last = last.max(stored_last.value());
         }
     }
 
-    // Those that begin inside it, or right behind it.
+    // Merge the stored runs that begin inside the new one, or right behind it.
     let mut inside = Vec::new();
     let next = key(replica, first.saturating_add(1));
     let end = key(replica, last.saturating_add(1));
     for row in table.rows().range::<&Key>(&next..=&end)? {
-        let (at, end) = row?;
-        inside.push(*at.value());
-        last = last.max(end.value());
+        let (stored_key, stored_last) = row?;
+        inside.push(*stored_key.value());
+        last = last.max(stored_last.value());
     }
 
-    for at in inside {
-        table.remove(&at)?;
+    for stored_key in inside {
+        table.remove(&stored_key)?;
     }
     table.put(&key(replica, first), last)
 }

@@ -87,6 +87,7 @@ impl<'t> Tables<'t> {
             self.rows.put(&at, &seal(&at, bytes))?;
         }
 
+        // Withdrawn dots are those of own edits that were issued again under a fresh id.
         runs::remove(&mut self.seen, &batch.withdrawn)?;
         runs::remove(&mut self.received, &batch.withdrawn)?;
         runs::add(&mut self.seen, &batch.seen)?;

@@ -186,8 +186,9 @@ impl Marker {
 
 impl MarkerLine {
     /// Returns whether this line was written to the file with this metadata, and nobody has written the file since.
-    /// When power fails, the time of the last change may be on the disk without the line that was written then.
     fn belongs_to(self, metadata: &Metadata) -> bool {
+        // When power fails, the time of the last change may reach the disk without the line that was written then. So
+        // after a restart of the machine, that time is not compared.
         let unchanged = changed(metadata) <= self.written.saturating_add(SLOW_NS);
         self.file == FileId::of(metadata) && (unchanged || self.may_predate_boot())
     }

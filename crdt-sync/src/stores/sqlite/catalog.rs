@@ -84,6 +84,7 @@ impl Tables<'_> {
         limit: usize,
         tails: &Tails,
     ) -> Stored<Vec<Listed>> {
+        // Begin behind `after`, but not before the prefix. An empty id sorts before all others.
         let after = after.filter(|(name, _)| *name >= prefix);
         let (name, document) = after.map_or((prefix, Vec::new()), |(name, id)| (name, id.to_bytes().to_vec()));
 

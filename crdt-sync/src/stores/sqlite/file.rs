@@ -75,7 +75,8 @@ pub(crate) fn make<R, E: From<StorageFault>>(
 ) -> Result<(Unnamed, R), E> {
     let new = Unnamed::beside(beside);
     drop(create_private(new.path(), model).map_err(StorageFault::from)?);
-    // Its new owner could have put a link in its place. SQLite then refuses links in the whole path.
+    // The file's new owner could have put a symbolic link in its place, so it is opened with `NOFOLLOW`. SQLite then
+    // refuses links anywhere in the path, so those in the folder's path are resolved first.
     let folder = folder_of(new.path()).canonicalize().map_err(StorageFault::from)?;
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | OpenFlags::SQLITE_OPEN_NOFOLLOW;
     let connection =
@@ -96,7 +97,7 @@ pub(crate) fn make<R, E: From<StorageFault>>(
 pub(crate) fn connect_or_make(path: &Path) -> Stored<Connected> {
     if !exists(path)? {
         if has_log(path) && !path.try_exists()? {
-            // SQLite would apply it to the new file.
+            // A log is left without its store, and SQLite would apply it to the new file.
             return Err(
                 io::Error::other(format!("the store is gone: move {} away, too", log_of(path).display())).into()
             );
@@ -125,7 +126,8 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
     let _user = register_connection(path)?;
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags).map_err(fault)?;
-    // Whoever only looks must not dispose of a log that may be damaged.
+    // Closing the last connection would merge the log into the file and delete it. Whoever only looks must not do that
+    // to a log that may be damaged.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(fault)?;
     connection.busy_timeout(BUSY_MAX).and_then(|()| connection.execute_batch(first)).map_err(fault)?;
 
@@ -141,6 +143,8 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
         "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA cell_size_check = ON; PRAGMA cache_size = -128;";
     connection.execute_batch(settings).map_err(fault)?;
     connection.set_prepared_statement_cache_capacity(32);
+
+    // Overwrite deleted data with zeros where that needs no extra write.
     connection.execute_batch("PRAGMA secure_delete = FAST").map_err(fault)?;
     Ok(Connected { connection, _user })
 }

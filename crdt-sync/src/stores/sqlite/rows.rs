@@ -145,8 +145,9 @@ impl State {
     /// Records a verdict on whether the store is an older copy, for all documents at once. Each document keeps the
     /// epoch in which it was last opened, and `trust` compares that with this row.
     ///
-    /// `Doubted` begins a new epoch. `Copied` begins two, so that `copied_before` lies between: all documents are below
-    /// it, and it remains free to stand for one that is only doubted.
+    /// `Doubted` begins a new epoch, and `Copied` begins two. From epoch 2, it leads to `copied_before` 3 and `epoch`
+    /// 4. All documents are then below 3, and count as copied. Epoch 3 stays free for a document that is added later
+    /// and is only doubted.
     pub(super) fn judge(&mut self, trust: Trust) {
         if let Trust::Copied { commits_missing } = trust {
             self.epoch += 1;

@@ -228,6 +228,7 @@ impl Tables<'_> {
     ) -> Stored<()> {
         let mut next = numbers.start;
         self.read_intact(document, tail, &numbers, &mut |number, entry| {
+            // An entry may come twice, from a chunk and from the journal. After a gap, `next` stays at the lost one.
             if number == next {
                 next += 1;
                 each(number, entry)?;
@@ -381,6 +382,8 @@ impl Tables<'_> {
         chunks: impl Iterator<Item = Stored<(u64, Vec<u8>)>>,
     ) -> Stored<()> {
         let mut chunks = chunks.peekable();
+
+        // The row that is being filled: the number of its first entry, and its bytes.
         let mut row = None;
         while let Some((number, chunk)) = chunks.next().transpose()? {
             head.next = number + 1;
