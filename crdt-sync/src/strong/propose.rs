@@ -83,6 +83,7 @@ impl<V: Clone> Seat<V> {
             campaign.promises.insert(here.me, promise);
         }
 
+        // `open` returns what this voter has accepted for the open slot. Under this ballot, that is its own offer.
         let accepted = self.vote.open(here.at).is_some_and(|accepted| accepted.ballot == campaign.ballot);
         if accepted {
             campaign.accepted(here.me, here.at);
@@ -205,12 +206,14 @@ impl<V: Clone> Seat<V> {
     /// are here (`is_ready`), as a voter must be able to hand on what it reports.
     pub(crate) fn recover(&mut self, here: &Here<'_>, is_ready: impl Fn(&V) -> bool) -> bool {
         let Some(campaign) = self.campaign.as_ref().filter(|_| self.vote.is_doubted) else { return false };
-        // Those that are ahead know commits that are not here yet.
+        // A voter that is ahead does not count. It reports on a later slot, and so says nothing of the one that is open
+        // here.
         let others: Vec<_> = campaign.promises.values().filter(|promise| promise.at <= here.at).collect();
         if others.len() < here.others_to_recover() {
             return false;
         }
 
+        // A voter that is behind has accepted nothing for this slot. What it reports belongs to an older one.
         let told =
             others.into_iter().filter(|promise| promise.at == here.at).filter_map(|promise| promise.accepted.clone());
         let own = self.vote.open(here.at).map(|accepted| (accepted.ballot, accepted.value.clone()));

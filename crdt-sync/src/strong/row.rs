@@ -71,6 +71,8 @@ impl<S: Model> Vote<Arc<Record<S>>> {
             let record = Record::decode_as(data, rest, limits).map_err(|error| error.kind)?;
             Some(Accepted { ballot, at, value: Arc::new(record) })
         };
+
+        // Bit 1 (the mask 2) concerns the next voters. Any other bit, also an unknown one, makes the vote doubted now.
         Ok(Self { promised, accepted, is_doubted: doubted & !2 != 0, is_doubted_next: doubted & 2 != 0 })
     }
 }

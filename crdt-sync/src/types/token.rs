@@ -149,8 +149,8 @@ impl Token {
     /// Parses the bytes that `encode` writes: the version, the scope, a table of ids, the reads, and the writes unless
     /// they are the same. Returns `None` if they are malformed, or a set has more than one dot of a replica.
     fn read(bytes: &[u8]) -> Option<Self> {
-        let none = Ids::default();
-        let mut head = Decoder::new(bytes, &none);
+        let no_ids = Ids::default();
+        let mut head = Decoder::new(bytes, &no_ids);
         let first = head.byte().ok()?;
         if first & !SAME != VERSION {
             return None;
@@ -168,8 +168,8 @@ impl Token {
         let mut from = Decoder::within(bytes, head.position(), &ids, DecodeLimits::of_len(bytes.len()));
         let reads = from.few_dots().ok()?;
         let writes = if first & SAME == 0 { from.few_dots().ok()? } else { reads.clone() };
-        let is_whole = from.remaining() == 0 && reads == tops(&reads) && writes == tops(&writes);
-        is_whole.then_some(Self { scope, reads, writes })
+        let is_canonical = from.remaining() == 0 && reads == tops(&reads) && writes == tops(&writes);
+        is_canonical.then_some(Self { scope, reads, writes })
     }
 }
 

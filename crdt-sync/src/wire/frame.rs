@@ -81,6 +81,7 @@ fn is_known(kind: u8) -> bool {
     if kind == crate::wire::group::GROUP {
         return true;
     }
+    // The kinds from 0 to `ASK_RIGHTS` have no gap. `VOTES` is the range of those that voters exchange in Paxos.
     kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind))
         || kind == HEARD
         || matches!(kind, OFFER..=OVER_QUOTA | ASK_VOTERS | VOTERS)
@@ -511,7 +512,8 @@ impl FrameReader {
         self.opened |= head.kind == OPEN;
         self.earlier_bytes = 0;
         if head.kind == long::PART && self.reads_long {
-            // The next part could not be told from a first one.
+            // After a bad part, the next one could not be told from the first part of another frame. So the stream
+            // ends.
             return self.read_part(data, frame).inspect_err(|_| self.out_of_step = true);
         }
         if !is_known(head.kind) {
@@ -534,7 +536,8 @@ impl FrameReader {
 
         let mut from = Decoder::new(frame, &self.ids);
         let version = from.byte()?;
-        // Only data can need the higher version. Other kinds of frames are refused behind their bodies.
+        // Only some data types need `VERSION_MAX`, and an `Open` or a refusal never does. Other known kinds pass here.
+        // `read_message` refuses them later if their body did not need that version.
         let may_hold_data = matches!(frame, [_, kind, _, _, ..] if *kind > REFUSE && is_known(*kind));
         if version != Open::VERSION && !(version == VERSION_MAX && may_hold_data) {
             return Err(FrameError::Version(version));
@@ -546,7 +549,8 @@ impl FrameReader {
             return Err(from.error(DecodeErrorKind::Unknown(flags)).into());
         }
 
-        // Of a kind that is not known nobody can say whether it names the scope.
+        // Each frame has one valid form: it has the scope exactly where `names_scope` says so, and only a stream has a
+        // dictionary to forget. For an unknown kind, the rule for the scope is unknown, too.
         let says_scope = flags & SCOPE != 0;
         if is_known(kind) && says_scope != names_scope(self.link, kind)
             || flags & FORGET != 0 && self.link != LinkKind::Stream
@@ -628,8 +632,8 @@ impl FrameReader {
         let extensions =
             if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
 
-        // Only these may have a postmark. Other frames bring no edits, and some of them are read before their sender is
-        // authorised.
+        // Keep a postmark only from a push or the end of a repair, and never on a stream. Other frames bring no edits,
+        // and some are read before their sender is authorised. A stranger's postmark could cost a writer its id.
         let may_have_postmark =
             self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
         self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_postmark);
@@ -637,6 +641,7 @@ impl FrameReader {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }
 
+        // The first byte must be exactly the version that the decoded data needs.
         from.check_version(frame[0])
             .map_err(|error| if error.is_newer() { FrameError::Version(frame[0]) } else { error.into() })?;
 

@@ -135,7 +135,8 @@ pub(crate) fn pack<S: Model>(
     config: &Config,
 ) -> Result<Vec<u8>, ParcelError> {
     let pack_with = |features| pack_frames(kind, Open { features, ..open.clone() }, &messages, frame_bytes_max, config);
-    // A reader that does not know long frames reports a newer version. Without them, there would be no parcel at all.
+    // Try without long frames first, because a reader that does not know them refuses the parcel as too new. If a
+    // message fits no frame, they are the only way to make a parcel at all.
     match pack_with(open.features & !Open::LONG_FRAMES) {
         Err(ParcelError::Frame(_)) => pack_with(open.features | Open::LONG_FRAMES),
         packed => packed,

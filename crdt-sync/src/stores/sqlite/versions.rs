@@ -52,6 +52,7 @@ impl Tables<'_> {
         let damaged = || damaged_versions(document);
         let head = match self.one("SELECT bytes FROM version_heads WHERE document = ?", &[&id])? {
             Some(row) => VersionsHead::decode(&id, &row).ok_or_else(damaged)?,
+            // The default head names no piece, so this asks for any piece at all. If there is one, its head is lost.
             None if self.has_other_pieces(document, VersionsHead::default())? => return Err(damaged()),
             None => return Ok(None),
         };
@@ -59,6 +60,8 @@ impl Tables<'_> {
         for number in head.first..head.next {
             let sql = "SELECT bytes FROM version_pieces WHERE document = ? AND number = ?";
             let row = self.one(sql, &[&id, &number.cast_signed()])?.unwrap_or_default();
+            // `unseal` verifies and strips the checksum, which also covers the document and the number. A missing row
+            // fails it, too.
             let piece = unseal(&key(document, number), &row).filter(|piece| !piece.is_empty());
             bytes.get_or_insert_default().extend(piece.ok_or_else(damaged)?);
         }

@@ -110,6 +110,7 @@ impl Writer {
             tracing::warn!(target: crate::stores::log::LOG, path = %path.display(), commits, "the store lacks commits that it once had");
         }
 
+        // Begin a new epoch unless the store is known to be the newest copy.
         tables.state.judge(trust);
         tables.sweep()?;
         tables.upgrade()?;
@@ -136,8 +137,9 @@ impl Writer {
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
 
+            // `pace` says when the next flush may begin. It makes no pause after one that opens (locks) a document.
             let opens = jobs.iter().any(|job| matches!(job.change, Change::Lock));
-            let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
+            let next_flush_at = pace.next_flush(jobs.iter().map(|job| job.document), opens);
             may_shrink |= jobs.iter().any(|job| matches!(job.change, Change::Compact(..)));
 
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
@@ -147,10 +149,10 @@ impl Writer {
 
             let should_stop = || self.queue.read(|queue| queue.is_closed || !queue.jobs.is_empty());
             may_shrink = may_shrink && vacuum::until(&self.connection, should_stop);
-            std::thread::sleep(next.saturating_duration_since(Instant::now()));
+            std::thread::sleep(next_flush_at.saturating_duration_since(Instant::now()));
         }
 
-        // It only saves the next opening some work.
+        // A last sweep only saves the next opening some work, so its error is ignored.
         let _ = Tables::write(&self.connection)
             .and_then(|mut tables| self.sweep(&mut tables).and_then(|()| tables.commit()));
         vacuum::at_close(&self.connection);
@@ -192,8 +194,10 @@ impl Writer {
 
         tables.commit()?;
         if must_sweep {
+            // The journal is empty now, so empty its index in memory.
             self.tails.update(std::mem::take);
             if self.host == Host::Relay {
+                // Refill the file that holds disk space in reserve, so that even a full disk allows a deletion.
                 super::room::keep_reserve(&self.path);
             }
         }
@@ -245,6 +249,7 @@ impl Writer {
                 let head = tables.create(document, entries, *trust)?;
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
             }
+            // A document cannot be created twice, nor written while it is missing.
             (Change::Create(..), Some(_))
             | (Change::Append(..) | Change::Stage(..) | Change::Compact(..) | Change::Versions(_), None) => {
                 return Ok(Err(StorageFault::InUse));
@@ -274,9 +279,11 @@ impl Writer {
                 self.append(tables, document, *first, entries)?;
             }
             (Change::Stage(first, entries), Some(_)) => {
+                // The entries are counted in a throwaway head, as the real one must not name them yet.
                 tables.stage(document, &mut Head::default(), *first, entries)?
             }
             (Change::Compact(staged, rest), Some(mut head)) => {
+                // Keep the time of the last edit, which so far only the entries in the journal have.
                 head.note_changes(&tail());
                 tables.compact(document, head, staged.clone(), rest)?;
             }

@@ -39,10 +39,14 @@ pub(super) enum Flaw {
     CausesUnasked,
 }
 
-/// Rare cases that a search has to meet, or it says little.
+// Indexes into `World::met`: rare cases that a search has to meet, or it says little.
+/// A leader has got the record of another voter chosen.
 const FINISHED: usize = 0;
+/// A leader has offered a record for a slot after the first.
 const LED_ON: usize = 1;
+/// A voter whose disk was put back has got its vote again.
 const RECOVERED: usize = 2;
+/// A read had to wait for a commit that was on no disk yet.
 const READ_WAITED: usize = 3;
 
 #[derive(Clone, Debug)]
@@ -180,10 +184,12 @@ impl World {
     /// Lets a voter do all that it can after an input, as `replica/flow/propose.rs` does: count its own vote once that
     /// is on disk, recover, apply a chosen record, offer the next one, and send its questions. It repeats until nothing
     /// changes.
-    pub(super) fn advance(&mut self, at: usize, config: &Config) {
+    pub(super) fn advance(&mut self, voter: usize, config: &Config) {
         loop {
-            let place = &mut self.places[at];
-            let here = place.here(at, config);
+            let place = &mut self.places[voter];
+            // `here` is what the real code knows of this voter. `here.at` counts the slots that it has, and so names
+            // the open one.
+            let here = place.here(voter, config);
             let is_ready = place.readiness();
             if place.is_flushed || faulty!(config, VoteBeforeDisk) {
                 place.seat.count_own(&here);
@@ -191,37 +197,39 @@ impl World {
 
             if place.seat.recover(&here, |value| is_ready(value.by)) {
                 self.met[RECOVERED] = true;
-                self.store(at, config);
+                self.store(voter, config);
                 continue;
             }
 
             if let Some(value) = place.seat.take_chosen(&here) {
-                self.met[FINISHED] |= value.by != at;
+                self.met[FINISHED] |= value.by != voter;
+                // A record must end up in the slot for which it was made.
                 self.is_contradicted |= value.at != here.at;
-                self.take_in(at, value.by, config);
+                self.take_in(voter, value.by, config);
                 continue;
             }
 
-            // The flaws: a voter that reuses its ballot offers a record of another name, and `id(VOTERS)` is no voter.
-            let by = if place.reuses_ballot { at + VOTERS } else { at };
+            // Under `Flaw::BallotReused`, the voter offers a different record than before its crash.
+            let by = if place.reuses_ballot { voter + VOTERS } else { voter };
             let own = (place.log.len() < self.slots).then_some(Value { at: here.at, by });
             let offered = place.seat.offer(&here, own, |value| is_ready(value.by));
+            // This flaw counts a yes from `id(VOTERS)`, which is no voter.
             if offered.is_some() && self.flaw == Some(Flaw::ChosenByNonVoter) {
                 place.seat.replied(id(VOTERS), place.seat.newest(), Reply::Accepted { at: here.at });
             }
 
             self.met[LED_ON] |= offered.is_some() && here.at > 0;
             let questions: Vec<_> = (0..VOTERS).map(|to| place.seat.question(id(to), &here)).collect();
-            for (to, question) in questions.into_iter().enumerate().filter(|(to, _)| *to != at) {
+            for (to, question) in questions.into_iter().enumerate().filter(|(to, _)| *to != voter) {
                 if let Some(question) = question {
-                    self.say(at, to, question, config);
+                    self.say(voter, to, question, config);
                 }
             }
 
             if offered.is_none() {
                 return;
             }
-            self.store(at, config);
+            self.store(voter, config);
         }
     }
 
@@ -235,9 +243,9 @@ impl World {
     /// Hands a message to its receiver, stores that voter's vote if it has changed, queues the answer, and lets it
     /// advance. An offer of a record that is not ready there is ignored.
     pub(super) fn deliver(&mut self, sent: &Sent, config: &Config) {
-        let Sent { from, to: at, message } = sent.clone();
-        let place = &mut self.places[at];
-        let here = place.here(at, config);
+        let Sent { from, to: receiver, message } = sent.clone();
+        let place = &mut self.places[receiver];
+        let here = place.here(receiver, config);
         let before = place.seat.vote.clone();
         let answer = match message {
             SlotMessage::Prepare { ballot, .. } => Some(place.seat.prepare(ballot, &here)),
@@ -262,12 +270,12 @@ impl World {
         };
 
         if place.seat.vote != before {
-            self.store(at, config);
+            self.store(receiver, config);
         }
         if let Some(answer) = answer {
-            self.say(at, from, answer, config);
+            self.say(receiver, from, answer, config);
         }
-        self.advance(at, config);
+        self.advance(receiver, config);
     }
 
     /// All that was not on disk is gone; so is the lead.
@@ -346,17 +354,18 @@ impl World {
         world.is_calm = true;
         world.settle_disks(config);
 
-        let left = &mut world.places[lost..];
-        let has_cause = left.iter().any(|place| place.has_cause);
-        left.iter_mut().for_each(|place| place.has_cause = has_cause);
+        // Whatever one survivor has reaches all of them: the cause, and in the loop below the commits.
+        let survivors = &mut world.places[lost..];
+        let has_cause = survivors.iter().any(|place| place.has_cause);
+        survivors.iter_mut().for_each(|place| place.has_cause = has_cause);
         if lost > 0 {
-            world.shown = left.iter().map(|place| place.log.len()).max().unwrap_or(0);
+            world.shown = survivors.iter().map(|place| place.log.len()).max().unwrap_or(0);
         }
 
         for leader in (lost..VOTERS).cycle().take(4 * VOTERS) {
-            for at in lost..VOTERS {
-                while world.places[at].log.len() < world.shown {
-                    world.take_in(at, world.decided[world.places[at].log.len()], config);
+            for voter in lost..VOTERS {
+                while world.places[voter].log.len() < world.shown {
+                    world.take_in(voter, world.decided[world.places[voter].log.len()], config);
                 }
             }
 
@@ -369,7 +378,8 @@ impl World {
 
             world.sent.clear();
             world.campaign(leader, config);
-            // Who gets no answer that helps asks the same again. Once is enough to see where it ends.
+            // A leader that gets no useful answer repeats its question for ever. So each message is delivered only
+            // once.
             let mut heard = BTreeSet::new();
             while let Some((hash, sent)) = world.sent.pop_first() {
                 if sent.to >= lost && heard.insert(hash) {

@@ -24,6 +24,8 @@ impl Electorate {
     pub(crate) fn read(fields: &Document, group: ReplicaId, mut since: u64) -> Option<(u64, Self)> {
         let steps = fields.g_set(FIELD)?;
         let mut newest = None;
+
+        // The elements come in any order, so `since` rises to the counter of the newest step so far.
         steps.visit(&mut |dots, place| {
             for dot in dots.iter() {
                 if dot.replica() == group
@@ -52,6 +54,8 @@ impl Electorate {
     pub(crate) fn is_written_by<S: Model>(delta: &S::Delta) -> bool {
         let mut alone = delta.data_type().state_with_seed(0);
         alone.merge_borrowed(delta);
+
+        // `untyped` has the fields that the data type does not declare, such as `$voters`.
         alone.untyped().is_some_and(|fields| fields.g_set(FIELD).is_some())
     }
 

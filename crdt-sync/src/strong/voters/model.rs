@@ -85,7 +85,7 @@ impl State {
         let newest = self.steps.len() - 1;
         let voters = &self.view(at).voters;
         let accepting =
-            self.places.iter().enumerate().filter(|(at, one)| one.has == newest && voters.contains(id(*at)));
+            self.places.iter().enumerate().filter(|(voter, place)| place.has == newest && voters.contains(id(*voter)));
         (self.places[at].has == newest && accepting.count() >= voters.majority()).then_some(())?;
         self.steps.push((step, self.places[at].has_edit));
         self.learn(at, newest + 1)

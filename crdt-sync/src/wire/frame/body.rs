@@ -166,6 +166,7 @@ impl<S: Model> Message<S> {
                 }
             }
             Self::Summary(summary) => summary.sets().for_each(each),
+            // `own` has the dots of all these entries.
             Self::Entries { entries, .. } => each(entries.own()),
             Self::LiveSet { live, .. } => each(live),
             Self::Transfer(_, TransferMessage::Kept(dots)) => each(dots),
@@ -222,6 +223,7 @@ impl<S: Model> Message<S> {
             Self::Push(records) => {
                 to.varint(records.len() as u64);
                 let mut before = Before::default();
+                // Each record is encoded relative to the previous one, which `before` describes.
                 records.iter().for_each(|record| record.write(&mut before, to));
             }
             Self::Have(dots) | Self::Want(dots) | Self::NotInLog(dots) => to.dot_set(dots),
@@ -583,11 +585,13 @@ impl SummaryOf {
             to.dot_set(&self.ahead);
         }
 
+        // The frontier is encoded relative to `received`, in which its dots lie.
         write_frontier(&self.frontier, &self.received, to);
         to.varint(self.live_count);
         if !self.staged.is_empty() {
             to.dot_set(&self.staged);
         }
+        // `retired` has the number of retired replicas, and a hash of their table.
         if self.retired != (0, 0) {
             to.varint(self.retired.0);
             write_u64(self.retired.1, to);
@@ -699,6 +703,7 @@ fn read_cells(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Cell>, Fram
     let wide = head & 1 == 1;
     let width = if wide { 16 } else { 8 };
     let count = match usize::try_from(head >> 1) {
+        // Beside its symbol, a cell has four bytes of check and one of count.
         Ok(count) if count <= from.remaining() / (width + 5) => count,
         _ => return Err(from.error(DecodeErrorKind::TooShort).into()),
     };

@@ -95,6 +95,8 @@ impl FrameReader {
     ) -> Result<Option<Message<S>>, FrameError> {
         let limits = widened(&self.limits);
         let mut frame = core::mem::take(&mut self.parts);
+
+        // The head has the version, the kind, no flags, and whether more parts follow.
         let [_, _, 0, more @ (0 | 1), bytes @ ..] = part else {
             return Err(DecodeError { at: 2, kind: DecodeErrorKind::NotCanonical }.into());
         };
@@ -103,6 +105,7 @@ impl FrameReader {
         }
 
         frame.extend_from_slice(bytes);
+        // Byte 1 of the joined frame is its kind.
         if let Some(kind) = frame.get(1).filter(|kind| !KINDS.contains(kind)) {
             return Err(FrameError::OutOfTurn(*kind));
         }

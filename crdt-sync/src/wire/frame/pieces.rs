@@ -75,6 +75,7 @@ impl Pieces {
             self.kind = piece.get(HEAD_BYTES + 1).copied();
         }
 
+        // Equal heads mean the same piece of the same frame. Equal heads up to the index, below, mean the same frame.
         self.held.retain(|other| other[..HEAD_BYTES] != piece[..HEAD_BYTES]);
         if self.held.len() >= count_max {
             self.held.remove(0);

@@ -131,8 +131,9 @@ impl Row {
 /// few bits can stand for a run, so the runs are limited by the memory that they take once decoded.
 pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameError> {
     let mut set = DotSet::with_seed(from.seed());
-    // What is kept of it in memory: 16 bytes a run.
+    // The budget of runs that all rows share. A run takes 16 bytes in memory.
     let mut left = (limits.live_set_bytes_max / 16) as u64;
+    // A row takes at least three bytes, so a count that the rest of the frame cannot hold is refused.
     let count = from.count(3)?;
     if count > limits.set_replicas_max {
         return Err(FrameError::too_large("set_replicas_max", limits.set_replicas_max as u64));
@@ -172,26 +173,29 @@ fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameEr
     let is_bits = head & 1 == 1;
     if is_bits {
         let bits = from.raw(count)?;
+        // Check that the counter behind the last bit is in range, so that no sum below needs a check.
         counter(from, base, 8 * count as u64)?;
+        // Counters begin at 1. The first bit must be set, as `base` is the first dot, and the last byte is no padding.
         if base == 0 || bits.first().is_none_or(|byte| byte & 1 == 0) || bits.last() == Some(&0) {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
 
-        let mut first = None;
-        for at in 0..8 * count {
-            match (bits[at / 8] >> (at % 8) & 1 == 1, first) {
-                (true, None) => first = Some(at),
+        // Each stretch of set bits is one run.
+        let mut run_start = None;
+        for bit in 0..8 * count {
+            match (bits[bit / 8] >> (bit % 8) & 1 == 1, run_start) {
+                (true, None) => run_start = Some(bit),
                 (false, Some(start)) => {
-                    if row.push(base + start as u64, base + at as u64 - 1).is_none() {
+                    if row.push(base + start as u64, base + bit as u64 - 1).is_none() {
                         return Ok(None);
                     }
-                    first = None;
+                    run_start = None;
                 }
                 _ => {}
             }
         }
 
-        if let Some(start) = first
+        if let Some(start) = run_start
             && row.push(base + start as u64, base + 8 * count as u64 - 1).is_none()
         {
             return Ok(None);

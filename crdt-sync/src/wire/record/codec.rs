@@ -121,6 +121,7 @@ impl<S: Model> Record<S> {
             return Err(from.error(DecodeErrorKind::TooLong));
         }
 
+        // The first byte must be exactly the version that the decoded data needs.
         from.check_version(version)?;
 
         // Each id in the table must be used, so that a record has only one encoding.
@@ -181,7 +182,7 @@ impl<S: Model> Record<S> {
             to.varint(self.own.last - self.own.first);
         }
 
-        // Both take 48 bits.
+        // Both times have at most 48 bits, so their difference fits an `i64`. It may be negative.
         to.zigzag(self.time.ms().wrapping_sub(before.ms) as i64);
         to.varint(u64::from(self.time.counter()));
         if !self.after.is_empty() {
@@ -255,14 +256,14 @@ fn read_own(head: u8, before: &Before, limits: &Limits, from: &mut Decoder<'_>) 
         (before.replica, before.last + 1)
     };
 
-    let more = if head & ONE_DOT == 0 { from.varint()? } else { 0 };
-    if head & ONE_DOT == 0 && more == 0 {
+    let dots_after_first = if head & ONE_DOT == 0 { from.varint()? } else { 0 };
+    if head & ONE_DOT == 0 && dots_after_first == 0 {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }
 
-    let last = first.checked_add(more).filter(|last| first > 0 && *last <= COUNTER_MAX);
+    let last = first.checked_add(dots_after_first).filter(|last| first > 0 && *last <= COUNTER_MAX);
     let own = Own { replica, first, last: last.ok_or_else(|| from.error(DecodeErrorKind::Counter))? };
-    if more >= limits.record_dots_max {
+    if dots_after_first >= limits.record_dots_max {
         return Err(FrameError::too_large("record_dots_max", limits.record_dots_max));
     }
     if head & FOLLOWS == 0 && before.is_followed_by(own) {

@@ -40,6 +40,7 @@ impl Tables<'_> {
         let read = scan(&mut |_, entry| {
             if written.is_ok() {
                 let next = head.next;
+                // This writes the entry to a chunk and counts it in `head`. Nobody sees it until the head is stored.
                 written = self.stage(document, &mut head, next, &[entry.to_vec()]);
             }
             Ok(())
