@@ -185,6 +185,7 @@ export class WriterIdentity {
     const here = upTo();
     let elsewhere = 0;
     for (let peers = from.u32(); peers > 0; peers--) {
+      // Each peer's set follows its id. A peer that writes under this very id is no other replica.
       const isOther = hex(from.raw(16)) !== id;
       const has = upTo();
       if (isOther) elsewhere = Math.max(elsewhere, has);

@@ -349,6 +349,7 @@ export class DocRuntime implements Outputs {
   #onStoreChanged(): void {
     const failure = this.keeper?.failure;
     if (failure) {
+      // A notice with a key, here "", is told only once.
       this.notices.tell({ kind: "storageFailed", cause: failure.cause }, "");
       this.writes.fail(failure);
     }
@@ -359,6 +360,8 @@ export class DocRuntime implements Outputs {
   #onReissued(from: Reader): void {
     const move = readMove(from);
     this.identity.follow(move);
+
+    // The rest of the event has the changes of list items, whose ids have changed with the move.
     this.core.moved(move, from, this.arrivals.source);
     this.notices.tell({ kind: "replicaChanged", replicaId: move.to });
     this.notices.tell({ kind: "reissued", edits: move.count, replicaId: move.to });

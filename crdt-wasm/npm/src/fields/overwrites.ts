@@ -118,10 +118,11 @@ export class Overwrites {
    * Applies one write to its mirror, and appends it to `changes` if the value differs. `ids` gives the id for each
    * index on its path. Returns the raw change that makes the fields drop what they have cached there.
    */
-  #endInJson({ field, names: given, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {
+  #endInJson({ field, names: keysAndIndexes, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {
     const steps: RawStep[] = [...field.steps];
     const names: string[] = [];
-    for (const name of given) {
+    for (const name of keysAndIndexes) {
+      // A string is a key and stays as it is. A number is an index, and is replaced by the id of its item.
       const value = typeof name === "string" ? name : readId(ids);
       steps.push({ tag: value === name ? StepType.Key : StepType.Item, value });
       names.push(value);

@@ -105,10 +105,11 @@ function needsSingleChanges(core: Core, fill: Fill, listener: Listener): boolean
   const at = containerOf(core, fill)?.at;
   // Such a fill is the content of one item, so `at` is that item, if it has a field object.
   if (fill.isContent) return at !== undefined;
+  // `Entries` is the field of a list, tree or map. `below` returns the field object of a row, if one exists.
   if (at instanceof Entries) return at.knowsEntries && fill.names.some((name) => at.below(name));
 
-  // A map that gets here has no field object. Listeners hear of its keys in one change only where one object stands for
-  // it, so several keys need single changes.
+  // A map that gets here has no field object. Single writes into such a map give listeners one change for each key. An
+  // unexpanded fill would give one change for all its keys, so it is expanded if it has several.
   return listener === "lazy" && !fill.hasIds && fill.count > 1;
 }
 

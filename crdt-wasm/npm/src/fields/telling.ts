@@ -105,6 +105,7 @@ export class Telling {
    */
   #refreshMirror(at: JsonRoot, mirror: JsonMirror, changes?: Changes): void {
     this.#written.delete(mirror);
+    // `follow` reads the places that were noted in the mirror from the field again.
     if (mirror.follow(at, changes).isEmpty) this.#mirrors.delete(idOf(at));
     else this.#mirrors.set(idOf(at), mirror);
   }
@@ -186,7 +187,7 @@ export class Telling {
     const isTombstone = was === Observation.Absent && is === Observation.Absent;
     if (collector.isStepwise || isTombstone) collector.endMerge();
 
-    // Rows that nobody reads would keep the data of removed items for ever.
+    // Something was removed. Decode and drop the unread rows now, or they would keep its data in memory for ever.
     if (was === Observation.Present && is === Observation.Absent) this.#readRows();
 
     // Only `Absent` and `Present` are that low: the change says whether something is there.
@@ -194,14 +195,17 @@ export class Telling {
     const place = this.#locate(raw, isPresence, collector);
     if (place?.inJson) return this.#writtenMirror(place.at as JsonRoot).note(place.inJson);
 
-    // Only the keys above a tombstone may be different.
+    // A tombstone has no change of its own. It may have made a key above it come or go, which `#locate` has noted.
     if (!place || isTombstone) return;
     const { at, element, entry, item } = place;
     if (item !== undefined) return collector.note(at, item, raw);
+
+    // Only a rich text is observed as a revision.
     if (was === Observation.Revision || is === Observation.Revision)
       return collector.noteRichText(at, was === Observation.Absent);
 
-    // In a mixed field, data of another kind has the same name, and the change may be about that.
+    // A field is mixed if data of another kind is stored under its name, or under that of a field above it. The change
+    // may then be about that other data.
     if (this.#core.isMixed(at) && !at.type.json && !isVisibleChange(at, element ?? entry, raw.after)) return;
     if (element !== undefined) return collector.note(at, element, raw);
 
@@ -221,18 +225,22 @@ export class Telling {
     const place = this.#locate(fill, false, collector);
     if (!place) return;
     const { at, inJson = [] } = place;
+
+    // If the container itself is an object or array of JSON, its mirror makes all changes.
     if (fill.isInJson) return this.#writtenMirror(at as JsonRoot).noteRows(inJson, fill);
 
     const contents = collector.contentsOf(fill, at);
-    const isInJson = section === Section.Written;
-    if (!fill.isContent) collector.noteRows(at, fill, isInJson);
-    if (isInJson)
+    const isJsonSection = section === Section.Written;
+
+    // A fill that is only the content of one item, `at`, adds no item or key to a container.
+    if (!fill.isContent) collector.noteRows(at, fill, isJsonSection);
+    if (isJsonSection)
       this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfNew(field, value)), undefined);
     else collector.changes.push(() => contents().changes);
 
     // The maps inside the rows have new keys. One that holds only JSON is told with the section `Written`.
     if (hasMap(fill.isContent ? at.type : at.type.item)) {
-      const keys = () => contents().keys.filter(({ isOnlyJson }) => isOnlyJson === isInJson);
+      const keys = () => contents().keys.filter(({ isOnlyJson }) => isOnlyJson === isJsonSection);
       collector.maps.set(() => keys().map(changeOfNewKey), new Map());
     }
   }
@@ -250,7 +258,8 @@ export class Telling {
     else if (changes) this.#written.set(changes, undefined);
     if (!hasOthers) return;
 
-    // Maps are told in the order in which anything was first written in them.
+    // Maps are told in the order in which anything was first written in them. An overwrite changes no key, so `keysOf`
+    // is called only to give each map above it its position in that order.
     for (const { handle, steps } of places) {
       let at = this.#core.nodes.get(handle);
       for (const { value } of steps) {
@@ -280,6 +289,7 @@ export class Telling {
       if (tag === StepType.Field && at instanceof StructField) {
         at = at.byKey(value as string);
       } else if (tag === StepType.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
+        // False: whether the key is present now has to be looked up.
         collector.keysOf(at).set(value, false);
         at = at.entry(value) as Base<unknown>;
       } else if (tag === StepType.Item && hasItems(at)) {
@@ -542,6 +552,7 @@ function registerChange(path: Path, { before, after }: Pick<RawChange, "before" 
  */
 function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {
   const seen = [before.tag, after.tag].filter((tag) => tag !== Observation.Absent);
+  // "ounter" matches both `counter` and kinds such as `pnCounter`.
   const wanted = OBSERVATIONS_BY_KIND[kind] ?? (kind.endsWith("ounter") ? [Observation.Number] : []);
   // Another kind under the same name is another field.
   if (seen.length === 0 || !seen.every((tag) => wanted.includes(tag))) return undefined;

@@ -173,6 +173,7 @@ export class DirectEdits {
    */
   #advance(shown: Node, moment: Flow, index: number, block: Node): void {
     [this.#shown, this.#moment] = [shown, moment];
+    // The renderer caches this block, so that the next edit of the line renders only what is new.
     this.#renderer.adopt(moment.lines[index]!, block);
   }
 
@@ -191,13 +192,16 @@ export class DirectEdits {
    */
   #findPath(index: number, { tr: { mapping } }: EditorState): readonly number[] | undefined {
     const { id, text, attrs } = this.#moment.lines[index]!;
+    // Search the leaves within the positions that this line has added to the rendered document.
     const start = sumOf(this.#sizes, 0, index);
     const leaves = leavesOf(this.#rendered, 0, start, start + (this.#sizes[index] ?? 0));
     const leaf = leaves.find(({ node }) => sources.get(node)?.line.id === id);
     const source = leaf && sources.get(leaf.node);
-    // An empty line, and the line of a deleted block (`GONE`), take the general path.
+    // An empty line, and the line of a deleted block (`GONE`), take the general path. So do all lines if there are no
+    // sizes, as when the renderer had to join lines.
     if (!source?.isWhole || !text || GONE in attrs || this.#sizes.length === 0) return undefined;
 
+    // A piece with a `node` is rendered as an inline node, such as an embed, and not as plain text.
     const isOneToOne = leaf!.node.content.size === text.length && source.pieces.every(({ node }) => !node);
     // `isDue` says that an edit of this block must also store a repair, which only the general path does.
     if (!isOneToOne || new Structure([leaf!], [leaf!], mapping).isDue(leaf!, leaf!)) return undefined;
@@ -212,6 +216,7 @@ function blockAt(doc: Node, path: readonly number[]): { block: Node; start: numb
   let block = doc;
   let start = 0;
   for (const nth of path) {
+    // Skip the first `nth` children, and the one position that opens the next.
     start += sizeOf(childrenOf(block), nth) + 1;
     block = block.child(nth);
   }
@@ -236,7 +241,7 @@ function blockEditOf(edits: readonly Transaction[], doc: Node): BlockEdit | unde
   if (block.content.size !== $from.parent.content.size + growth || block.content.size === 0) return undefined;
   const content = block.content.cut($from.parentOffset, $from.parentOffset + to - from + growth);
 
-  // The embeds of a line can decide which type of block shows it.
+  // Only text may be inserted or replaced, because the embeds of a line can decide which type of block shows it.
   const replaced = $from.parent.content.cut($from.parentOffset, $from.parentOffset + to - from);
   const isText =
     block.sameMarkup($from.parent) && [content, replaced].every((part) => part.content.every((node) => node.isText));
@@ -265,7 +270,8 @@ function markLine(
   for (const { text, marks } of wanted) {
     for (const run of within(RUNS_KIND, line.runs, at, at + text!.length)) {
       const token = { char: run.text, attrs: NONE, marks };
-      // Where the editor shows what it showed before, the marks that its schema hides stay.
+      // If only marks were edited, and this run already shows the wanted ones, nothing is written for it. So stored
+      // marks that the editor hides, such as an unsafe link, stay.
       const isKept = count === undefined && equal(storedMarks(shownMarks(run.marks, type.schema, type)), marks);
       offsets.set(token, start + at);
       inherited.set(token, isKept ? marks : only(run.marks, dialect.knows));
@@ -280,13 +286,15 @@ function markLine(
  * line's text begins at the position `start`. Characters that kept their ids lie in no range, so cursors stay on them.
  */
 function changedRanges(old: Line, line: Line, from: number, to: number, start: number): number[] {
-  const end = to + line.text.length - old.text.length;
-  const kept = overlaps(cut(old.spans, from, to, from), cut(line.spans, from, end, from));
+  const newTo = to + line.text.length - old.text.length;
+  // Spans give the ids of a line's characters. `kept` has the stretches whose ids occur in the range both before and
+  // after, each as its old offset, its new offset and its length.
+  const kept = overlaps(cut(old.spans, from, to, from), cut(line.spans, from, newTo, from));
 
   // Each gap between the kept stretches is a changed range. An empty stretch at the end closes the last one.
   const ranges: number[] = [];
   let [oldOffset, newOffset] = [from, from];
-  for (const [was, is, length] of [...kept, [to, end, 0] as const]) {
+  for (const [was, is, length] of [...kept, [to, newTo, 0] as const]) {
     if (oldOffset < was || newOffset < is) ranges.push(start + oldOffset, was - oldOffset, is - newOffset);
     [oldOffset, newOffset] = [was + length, is + length];
   }

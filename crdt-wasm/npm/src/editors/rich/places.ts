@@ -66,11 +66,14 @@ function followingBlock<T>(apply: Apply<T>): Apply<T> {
  */
 function blockAfter({ before, doc, mapping }: Transaction, pos: number): number | undefined {
   const { depth, nodeAfter } = before.resolve(Math.min(pos, before.content.size));
+  // Find the first position inside the block that has survived. The block is the node around that at the old depth, or
+  // the innermost node there if the content now lies less deep.
   for (let offset = 0; offset < (nodeAfter?.content.size ?? 0); offset++) {
     const inner = mapping.mapResult(pos + 1 + offset, 1);
     const $inner = inner.deleted ? undefined : doc.resolve(inner.pos);
     if ($inner) return $inner.before(Math.min($inner.depth || 1, depth + 1));
   }
+  // The block was empty, or all its content is gone.
   const start = mapping.mapResult(pos, 1);
   return start.deleted ? undefined : start.pos;
 }
@@ -104,7 +107,8 @@ function followingQuery(apply: Apply<Menu | undefined>): Apply<Menu | undefined>
  */
 function mappedMenu(tr: Transaction, menu: Menu): Menu | undefined {
   const [start, { length }] = [menu.queryStartPos(), menu.triggerCharacter];
-  // BlockNote closes the menu when its user deletes backwards past the start, so that must not move along.
+  // For a local edit, map the position before the trigger and add the trigger's length. If the start itself were
+  // mapped, it would follow a backspace, and BlockNote would not notice that the user has deleted past it.
   if (!tr.getMeta(Y_SYNC)) return startingAt(menu, tr.mapping.map(start - length, -1) + length);
   const { pos, deleted } = tr.mapping.mapResult(start, -1);
   return deleted && menu.deleteTriggerCharacter ? undefined : startingAt(menu, pos);

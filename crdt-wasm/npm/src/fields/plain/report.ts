@@ -128,9 +128,10 @@ export class SaveReport {
 
 /** Returns the last field on a path, and the rest of the path. Values of JSON and of an `lwwMap` have no fields. */
 function placeAt(root: Base<unknown>, path: Path): [Base<unknown>, Path] {
-  let [at, steps] = [root, 0];
-  while (steps < path.length && (at.type.item ?? at.type.fields)) at = at.child(path[steps++] as string);
-  return [at, path.slice(steps)];
+  let [at, depth] = [root, 0];
+  // Only a container (`item`) or a struct (`fields`) has children that are fields.
+  while (depth < path.length && (at.type.item ?? at.type.fields)) at = at.child(path[depth++] as string);
+  return [at, path.slice(depth)];
 }
 
 /** Returns the index of the item with an id in the snapshot of a list or an array, or -1. */

@@ -106,20 +106,23 @@ export class Keys {
    * `id` on. Returns nothing if a run would come or go, or a special character is deleted.
    */
   #editLine(old: Line, at: number, removed: number, typed: Run, id: number): Line | undefined {
-    // Typed text goes on with the run before it, unless it has the marks of the next one.
+    // `find` returns the index and the start of the run around an offset. Typed text joins the run before the caret, or
+    // else the one behind it, whichever has its marks.
     let place = find(RUNS_KIND, old.runs, removed > 0 ? at : at - 1);
     if (removed === 0 && !canExtend(old.runs[place[0]], typed)) place = find(RUNS_KIND, old.runs, at);
-    const [index, start] = place;
+    const [index, runStart] = place;
     const run = old.runs[index];
     if (!run || (removed === 0 && !canExtend(run, typed))) return undefined;
-    if (removed >= run.text.length || at + removed > start + run.text.length) return undefined;
 
-    const words = this.#inRun.splice(run.text, at - start, removed, typed.text);
+    // A deletion must neither empty the run nor reach beyond it.
+    if (removed >= run.text.length || at + removed > runStart + run.text.length) return undefined;
+
+    const runText = this.#inRun.splice(run.text, at - runStart, removed, typed.text);
     if (SPECIAL.test(this.#inRun.removed)) return undefined;
 
     // Copy the line with that one run replaced. Its `parts` say which runs are old, so that an editor updates only the
     // rest.
-    const changed = freeze({ text: words, marks: run.marks });
+    const changed = freeze({ text: runText, marks: run.marks });
     const runs = withItem(old.runs, place, changed);
     const content = withItem(old.block!.content, place, changed);
     const middle = removed > 0 ? [] : [{ text: typed.text, marks: run.marks }];
@@ -129,7 +132,7 @@ export class Keys {
       spans: spansAfter(old, at, removed, [id, typed.text.length]),
       runs,
       tables: old.tables,
-      text: runs.length === 1 ? words : this.#inLine.splice(old.text, at, removed, typed.text),
+      text: runs.length === 1 ? runText : this.#inLine.splice(old.text, at, removed, typed.text),
       block: freeze({ attrs: old.block!.attrs, content: freeze(content) }),
       parts: [old.runs, at, middle, old.runs, at + removed],
     };
@@ -169,6 +172,8 @@ function spansAfter({ spans }: Line, at: number, removed: number, typed: Ids): r
   if (removed > 0) return spliced(IDS_KIND, spans, at, [], spans, at + removed);
   const place = find(IDS_KIND, spans, at - 1);
   const [index, start] = place;
+
+  // A span is `[first id, length]`. The one before the caret grows if it ends there and the typed ids follow its own.
   const longer = start + spans[index]![1] === at && IDS_KIND.join(spans[index]!, typed);
   return longer ? withItem(spans, place, longer) : spliced(IDS_KIND, spans, at, [typed], spans, at);
 }

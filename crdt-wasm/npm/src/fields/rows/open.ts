@@ -223,7 +223,10 @@ export class OpenRows {
   #isEmpty({ up, name }: Field): boolean {
     if (!up || this.#hasEnded) return false;
     const level = this.#levelOf(up);
+
+    // In an open struct or map, a place is empty until its name is written. In a list, only the newest item can be.
     if (level) return level.names ? !level.names.has(name) : level.emptyItem === name;
+    // The parent is not open. If it is an empty struct or map, all places in it are empty, too.
     return isMadeByWrites(up.type) && this.#isEmpty(up);
   }
 
