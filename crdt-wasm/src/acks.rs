@@ -88,14 +88,16 @@ impl Acks {
         for writer in &mut self.0 {
             writer.last = replica.state().seen().last(writer.id);
             if writer.acked < writer.last {
-                let mut own = DotSet::new();
-                own.insert_run(writer.id, 1, COUNTER_MAX);
-                let others = replica.active_among(&own).filter(|(peer, _)| *peer != writer.id);
+                let mut all_its_dots = DotSet::new();
+                all_its_dots.insert_run(writer.id, 1, COUNTER_MAX);
+                // Ask which of these dots each active replica has on disk. The writer may be active itself, but its own
+                // copy confirms nothing.
+                let others = replica.active_among(&all_its_dots).filter(|(peer, _)| *peer != writer.id);
                 writer.acked = others.map(|(_, has)| without_gap(&has, writer.id)).fold(writer.acked, u64::max);
             }
         }
-        // A replica that may only read cannot send the edits of its migrations, and loses nothing with them. So they
-        // count as confirmed.
+        // `readable` is `Some` if all linked servers let this replica only read. It then cannot send the edits of its
+        // migrations. Any replica can make those again, so they count as confirmed.
         if self.unacked() > 0 && replica.readable().is_some() {
             let migrated = Migration::dots_among(replica.state().seen());
             self.0.iter_mut().for_each(|writer| writer.acked = writer.acked.max(migrated.last(writer.id)));

@@ -63,10 +63,13 @@ impl Plan {
                 continue;
             }
 
-            // All of a new item belongs to the history of its list.
+            // `existing` is the path down to the first new item, and `prefix` is the part of it that selects the
+            // history. So all writes within a new item belong to the history of its list.
             let first_new = path.iter().position(is_new);
             let existing = &path[..first_new.unwrap_or(path.len())];
             let prefix = &existing[..existing.len().min(scope.unwrap_or(0))];
+            // A write is adding if it creates an item or lies inside a new one. The content of a new item, which has no
+            // `scope`, counts as one addition throughout.
             let is_adding = first_new.is_some() || op.creation().is_some();
             let continues_adding = scope.is_none() || is_adding && adding.as_deref() == Some(existing);
             if !continues_adding {
@@ -168,6 +171,7 @@ fn removes_of(op: &plain::Op, container: &Shape) -> Removes {
 
 /// Estimates the encoded size of a write, so that a run can be divided into edits of bounded size.
 fn bytes_of((path, op): &Write) -> usize {
+    // `weigh` estimates the bytes, here at any depth. A value that is too long to be weighed counts as a full edit.
     let of_value = |value: &Value| value.weigh(usize::MAX).unwrap_or(EDIT_BYTES);
     let of_step = |step: &Step| if let Step::Key(key) = step { of_value(key) } else { 0 };
     let of_op = match op {
@@ -212,6 +216,7 @@ impl Doc {
     ///
     /// Adds the ids of new items and nodes to `created`. Returns whether the last write in JSON has removed a value.
     pub(crate) fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
+        // With `First`, the next edit begins an undo entry and later ones extend it. With `One`, each has its own.
         self.edit_parts = EditParts::First;
         let done = self.write_in_parts(handle, run, created);
         self.edit_parts = EditParts::One;
@@ -224,24 +229,25 @@ impl Doc {
     /// each need an edit to themselves.
     fn write_in_parts(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let root = self.shape.clone();
-        let above = self.handles.path(handle)?;
-        let (field, _) = shape_at(&root, &above)?;
+        let handle_path = self.handles.path(handle)?;
+        let (field, _) = shape_at(&root, &handle_path)?;
 
         // Edits that take nothing away are made together.
         let mut together = Vec::new();
         let mut bytes = 0;
         let mut has_removed = false;
         for mut write in run {
-            let (shape, steps) = shape_at(field, &write.0)?;
-            let is_in_new = write.0[..steps].iter().any(is_new);
+            // A write is a pair of a path (`.0`) and an operation (`.1`).
+            let (shape, steps_outside_json) = shape_at(field, &write.0)?;
+            let is_in_new_item = write.0[..steps_outside_json].iter().any(is_new);
             let has_rows = matches!(write.1, plain::Op::Rows(..) | plain::Op::Fill(_));
-            let is_json = shape.is_json() && !is_in_new;
-            let is_alone = is_json || !is_in_new && may_only_remove(&write.1);
-            let more = bytes_of(&write);
+            let is_existing_json = shape.is_json() && !is_in_new_item;
+            let is_alone = is_existing_json || !is_in_new_item && may_only_remove(&write.1);
+            let write_bytes = bytes_of(&write);
 
             // Apply the collected writes first if this one cannot join them. A new item may take more room, so that it
             // stays in one edit.
-            let ends_edit = is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES };
+            let ends_edit = is_alone || bytes + write_bytes > if is_in_new_item { ITEM_BYTES } else { EDIT_BYTES };
             if ends_edit || has_rows {
                 self.write_together(core::mem::take(&mut together), Removes::Nothing, created)?;
             }
@@ -251,18 +257,18 @@ impl Doc {
                 self.edit_parts = if is_alone { EditParts::One } else { EditParts::First };
                 bytes = 0;
             }
-            bytes += more;
+            bytes += write_bytes;
 
             // The paths of a run start at the handle, but edits start at the root.
-            let mut below = core::mem::replace(&mut write.0, above.to_vec());
+            let mut below = core::mem::replace(&mut write.0, handle_path.to_vec());
             write.0.append(&mut below);
-            self.spell_keys(&mut write, above.len() + steps);
+            self.spell_keys(&mut write, handle_path.len() + steps_outside_json);
             if has_rows {
                 self.write_rows(write, created)?;
             } else {
                 let stamp = self.take_stamps(write.1.stamps(shape));
-                if is_json {
-                    has_removed = self.write_json(write, above.len() + steps, stamp)?;
+                if is_existing_json {
+                    has_removed = self.write_json(write, handle_path.len() + steps_outside_json, stamp)?;
                 } else if is_alone {
                     let removes = removes_of(&write.1, shape);
                     self.write_together(Vec::from([(write, stamp)]), removes, created)?;
@@ -292,6 +298,7 @@ impl Doc {
         let shape = self.shape.clone();
         self.transact(Some(removes), &mut |root, _| {
             for (write, stamp) in &mut writes {
+                // `Sweep::Nested` lets a write in JSON also drop the remains of removed containers.
                 Patch::apply_one(root, &shape, (write, *stamp), created, Sweep::Nested)?;
             }
             Ok(())
@@ -327,19 +334,21 @@ impl Doc {
         // Split the path: `path` leads to the field, and the write keeps the steps inside it.
         let write = (path.split_off(steps), op);
         let handle = self.handle_at(&path)?;
-        let root = self.view(handle)?;
-        let shape = Shape::new(root.shape.of);
+        let field = self.view(handle)?;
+        let shape = Shape::new(field.shape.of);
 
         // Only before the edit can it be seen whether a removal finds a value.
-        let is_there = |last| write.0.iter().chain([last]).try_fold(root, |at, step| at.below(step)).is_some();
+        let is_there = |last| write.0.iter().chain([last]).try_fold(field, |at, step| at.below(step)).is_some();
         let removes = matches!(&write.1, plain::Op::Remove(step) if is_there(step));
 
-        // The edit puts the last step to what it wrote into `step`. Without an outline, nobody wants a report.
+        // The edit stores the step to what it wrote in `last_step`, such as the id of a new item.
         let writing = Writing::new(&shape, &write, stamp, Sweep::Nested);
-        let step = Default::default();
-        self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &step)))?;
+        let last_step = Default::default();
+        self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &last_step)))?;
+
+        // `outline` is `None` if nobody wants a report.
         if self.outline.is_some() {
-            self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).collect());
+            self.batch.add_written(path.into_iter().chain(write.0).chain(last_step.take()).collect());
         }
         Ok(removes)
     }

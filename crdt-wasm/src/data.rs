@@ -94,7 +94,9 @@ impl In<'_> {
             _ if levels > LEVELS_MAX => return Err(Code::BadValue),
             Form::Absent => Snapshot::Absent,
             Form::Text => Snapshot::Scalar(self.text()?.into()),
+            // An unchanged item is left out, and named by its index in the base.
             Form::Same => Snapshot::Same(self.u32()?),
+            // A rich text, with the number by which JavaScript knows it.
             Form::Foreign => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
             tag @ (Form::Map | Form::Struct) => {
                 let count = self.u32()?;

@@ -2,6 +2,8 @@
 //!
 //! The application's function makes its edits in a *draft*, which borrows the replica's state so that reads show them.
 //! When the function ends, the edits are taken back and proposed to the voters.
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::Call;
 use crdt_sync::crdt_core::{Document, Draft, ReplicaId, Report, Reporting};

@@ -78,9 +78,10 @@ impl Doc {
         let (Op::Rows(.., rows) | Op::Fill(rows)) = &write.1 else { return Err(Code::Schema) };
         let stamp = self.take_stamps(rows.stamps());
 
-        // The value of a whole map may take the place of another one, and one report has to tell both.
-        let is_value = matches!(write, (ref path, Op::Fill(_)) if matches!(path.last(), Some(Step::Key(_))));
-        if self.trial.is_none() && !is_value && self.write_unreported(&write, stamp, created)? {
+        // `Op::Fill` gives an empty item its content. Under a key, that is the value of a map of whole items. It may
+        // replace another value, and one report has to tell both.
+        let is_whole_map_value = matches!(write, (ref path, Op::Fill(_)) if matches!(path.last(), Some(Step::Key(_))));
+        if self.trial.is_none() && !is_whole_map_value && self.write_unreported(&write, stamp, created)? {
             return Ok(());
         }
 
@@ -105,6 +106,8 @@ impl Doc {
     fn write_unreported(&mut self, write: &Write, stamp: Timestamp, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let (path, op) = write;
         let (Op::Rows(.., rows) | Op::Fill(rows)) = op else { return Err(Code::Schema) };
+
+        // The index of the first new item. An index beyond the end of its container means the end.
         let index = op.creation().map_or(0, |(_, index)| index.min(self.count_at(path)));
 
         // An edit that fits no record builds no delta. Peers get it by a repair.
@@ -154,6 +157,7 @@ impl Fill {
 
     /// Returns whether any of its rows holds JSON, at any depth.
     pub(crate) fn has_json(&self) -> bool {
+        // `starts` has running totals before each row, and last those of all rows.
         self.rows.starts().last().is_some_and(|end| end.json_dots > 0)
     }
 
@@ -195,6 +199,7 @@ impl Fill {
     pub(crate) fn report(&self, seed: u64) -> Report {
         let mut report = Report::default();
         if self.is_in_json() {
+            // `unseen` has the paths of which a report says only that they were written.
             self.visit_new_places(&mut |path| report.unseen.push(path.to_vec()));
         } else if self.is_outlined() {
             let came = |path: &[Step]| Change { after: Observed::Present, ..change::at(path.to_vec()) };
@@ -230,6 +235,7 @@ impl Fill {
         // Move the changes to the real container: shift the indexes of its items, and replace the start of each path.
         let container_len = 1 + usize::from(self.is_content);
         for Change { path, after, .. } in &mut changes {
+            // A path of two steps, the field and an item, names a row itself. Items of nested lists keep their indexes.
             if let (Observed::Index(index), [_, _]) = (after, &path[..]) {
                 *index += self.index;
             }

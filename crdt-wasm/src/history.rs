@@ -2,6 +2,8 @@
 //!
 //! A *step* is a group of edits that one undo takes back. A *batch* is a group of edits that becomes one record.
 //! `Doc::before` is set while one is open.
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::crdt_core::History;
 
@@ -49,6 +51,8 @@ impl Doc {
         let history = self.histories.get_mut(history).ok_or(Code::Disposed)?;
         let (noted, changes, _) =
             self.replica.edit_changes(self.now, |root| if redo { history.redo(root) } else { history.undo(root) })?;
+
+        // The history changes only with `keep`, now that the edit has succeeded. It returns whether there was a step.
         out.u8(noted.keep().into());
         change::write(&changes, &self.handles, out);
         self.settle();

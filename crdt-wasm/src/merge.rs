@@ -8,6 +8,8 @@
 //! 0xD2 to 0xDF                               kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use std::borrow::Cow;
 
@@ -66,12 +68,15 @@ impl Doc {
                 let mut from = self.of_this_scope(bytes)?;
                 let seen = dots(from.bytes()?)?;
                 let delta = Delta::decode(from.rest())?;
+                // A valid delta of this form retires only dots that its receiver is said to have seen.
                 if !delta.retired().is_subset(&seen) {
                     return Err(Code::BadBytes);
                 }
                 self.merge_since(delta, seen)?;
             }
             Some(first) if first & 0xF0 == STATE => return Err(Code::UnsupportedFormat),
+            // The first release wrote frames without a checksum, and `completed` adds one to such a frame. No newer
+            // version writes those, so one that cannot be decoded counts as damaged.
             Some(_) => match unchecked::completed(bytes) {
                 Some(frame) => self.merge_frame(&frame).map_err(Code::of_unchecked)?,
                 None => self.merge_frame(bytes)?,
@@ -124,8 +129,9 @@ impl Doc {
     /// Merges a full state by reducing it to the delta that this replica lacks. `frontier` has the newest dots of that
     /// state, as far as they are known.
     fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
-        // The smallest delta leaves out the dots that both sides have removed. But only those reveal a removal that has
-        // lost, so they are kept while conflicts are watched.
+        // `diff_to` gives the smallest delta, which leaves out the dots that both sides have removed. But only those
+        // reveal a removal that has lost a conflict. So `delta_since`, which keeps them, is used while conflicts are
+        // watched.
         let here = self.replica.state();
         let delta = if self.replica.watches_conflicts() { state.delta_since(here.seen()) } else { state.diff_to(here) };
 
@@ -170,6 +176,7 @@ impl Doc {
             let before = self.waiting.len();
             let replica = &mut self.replica;
             let now = self.now;
+            // `Ok(false)` means that some of the dots `seen` are still missing, so only such a delta stays.
             self.waiting.retain(|(delta, seen)| matches!(replica.merge_outside(delta, seen, now), Ok(false)));
             more = self.waiting.len() < before && !self.waiting.is_empty();
         }

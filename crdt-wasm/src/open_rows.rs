@@ -60,6 +60,7 @@ pub fn open_rows(doc: u32, handle: u32, name: &[u8], index: u32) -> Vec<u8> {
 /// Returns whether a path has so few steps and such short keys that no write below it can be refused for its depth or
 /// size.
 fn is_short(path: &[Step]) -> bool {
+    // `weigh(1)` estimates the bytes of a key. It gives `None` for one that is too long or nests more than one level.
     let is_long =
         |step: &Step| matches!(step, Step::Key(key) if key.weigh(1).is_none_or(|bytes| bytes > KEY_BYTES_MAX));
     path.len() <= STEPS_MAX && !path.iter().any(is_long)

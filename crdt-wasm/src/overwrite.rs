@@ -14,6 +14,8 @@
 //! values  := the old and the new value of each other register
 //! run     := position u32 · turn u32 · count u32      so many of these registers were written before that change of the report
 //! ```
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use core::ops::Range;
 
@@ -112,6 +114,7 @@ fn answer(done: Result<Overwritten, Code>) -> f64 {
 /// Returns whether a value that lies `steps` steps from the root is certainly within the limits of an entry on depth
 /// and size.
 fn fits(value: &Value, steps: usize) -> bool {
+    // `weigh` estimates the bytes of the value, and gives `None` if it nests deeper than the levels that are left.
     let levels = LEVELS_MAX.checked_sub(LEVELS_PER_STEP * steps);
     levels.and_then(|levels| value.weigh(levels)).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
 }
@@ -139,11 +142,13 @@ impl Doc {
     fn write_at(&mut self, handle: u32, way: &[u8], value: Value) -> Result<Overwritten, Code> {
         let found = self.find_write(way, &|doc, _| {
             let register = doc.reach(handle, way).filter(|register| fits(&value, register.depth))?;
+            // This is `None` unless the register has exactly one write, without concurrent ones.
             let (dot, old) = register.node.overwritable()?;
             let has_time = matches!(register.node, Node::LwwRegister(_));
             let is_equal = *old == value;
 
-            // In JSON, `{}` and `[]` stand for a new container. So a report names the place, although nothing differs.
+            // In JSON, writing `{}` or `[]` starts a new container, even over an equal value. Listeners must hear of
+            // that, so it takes an ordinary edit.
             (!is_equal || !is_empty_container(old)).then(|| Found { dot, has_time, is_equal, in_json: Path::new() })
         });
         if let Some(found) = found {
@@ -213,7 +218,9 @@ impl Doc {
         let last = self.replica.last_issued();
         let waiting = self.overwrites.waiting.len() as u64;
 
-        // While some wait, no other call has changed the document.
+        // If some wait, the checks have passed for the first of them, and no other call has changed the document since.
+        // `trial` is the draft, `ticket` fails if the replica takes no edits, and `before` is set in an open batch. The
+        // counter must not lag behind the own dots in the state, and must have room for a full queue.
         let is_certain = waiting > 0
             || self.trial.is_none()
                 && self.replica.ticket().is_ok()
@@ -224,11 +231,13 @@ impl Doc {
 
     /// Queues an overwrite of the write that was `found`, and begins the batch if this is its first edit.
     fn add_overwrite(&mut self, handle: u32, way: &[u8], found: Found, value: Value) {
+        // `before` is the own counter at which the batch has begun.
         let before = self.before.unwrap_or_else(|| self.own_last());
         self.before = Some(before);
         let stamp = self.take_stamps(found.has_time.into());
 
-        // A summary cannot combine two writes to one register in the same batch.
+        // If the replaced write is an own one above that counter, this batch has made it. A summary cannot combine two
+        // writes to one register.
         let overwrites = &mut self.overwrites;
         overwrites.needs_report |= found.dot.counter() > before && found.dot.replica() == self.replica.id();
         overwrites.to_retire.insert(found.dot);
@@ -272,7 +281,7 @@ impl Doc {
     #[inline(never)]
     fn make_waiting_overwrites(&mut self) {
         let Overwrites { made, waiting, to_retire, .. } = &mut self.overwrites;
-        let known = made.len();
+        let made_before = made.len();
         *to_retire = DotSet::new();
         made.reserve(waiting.len());
         let edited = self.replica.try_edit_reporting(self.now, None, |root| {
@@ -284,7 +293,7 @@ impl Doc {
         assert!(matches!(edited, Ok(Ok(_))), "an overwrite waits only if nothing can refuse it");
 
         if let Some(history) = self.histories.get_mut(self.recording) {
-            for overwrite in &made[known..] {
+            for overwrite in &made[made_before..] {
                 history.join_overwrite(self.replica.state(), overwrite);
             }
         }
@@ -327,10 +336,11 @@ impl Doc {
     pub(crate) fn can_summarise_overwrites(&self, noted: usize) -> bool {
         let Overwrites { made, targets, needs_report, .. } = &self.overwrites;
 
-        // A caller whose stack was full may have failed to note one.
+        // The counts can differ if a stack overflow has interrupted JavaScript between a write and its note.
         let is_known = made.iter().filter(|it| has_changed(it)).count() == noted;
 
-        // The changes of JSON are ordered by field, and not by turn.
+        // The changes of JSON are ordered by field, and not by turn. So a summary cannot place overwrites in JSON among
+        // other edits of JSON.
         let has_json = targets.iter().any(|target| !target.in_json.is_empty());
         is_known && !needs_report && !(has_json && self.batch.has_json(&self.shape))
     }
@@ -338,6 +348,7 @@ impl Doc {
 
 /// Returns whether an overwrite has written another value than the register had.
 fn has_changed(overwrite: &Overwrite) -> bool {
+    // Each is a pair of a timestamp and a value.
     overwrite.before.1 != overwrite.after.1
 }
 
@@ -345,6 +356,8 @@ impl Overwrites {
     /// Returns whether `dots` may include the dot of an applied overwrite. An edit that retires one has touched the
     /// same register, so the overwrites then need a report.
     pub(crate) fn may_be_among(&self, dots: &DotSet) -> bool {
+        // Later overwrites have higher counters of the same replica, so it is enough to compare with the first one's
+        // dot.
         self.made.first().is_some_and(|first| dots.last(first.new.replica()) >= first.new.counter())
     }
 

@@ -85,6 +85,7 @@ impl Doc {
         // Find the container. It may still be empty, but the items around it must exist.
         let mut current = View::new(&self.shape, Stored::Record(self.data()));
         for step in self.handles.path(handle)? {
+            // A field or a key comes into being by a write below it. An item does not, nor does a key of a whole map.
             let must_exist = matches!(step, Step::Item { .. }) || current.shape.of == Type::WholeMap;
             let below = current.below(&step).or_else(|| current.empty_below(&step).filter(|_| !must_exist));
             let Some(below) = below else { return Ok(None) };
@@ -96,9 +97,11 @@ impl Doc {
             Some(Kind::Tree) => {
                 let parent = parent_of(at)?;
                 let tree = self.tree(handle)?;
-                let is_there = !matches!(parent, Parent::Node(node) if !tree.is_some_and(|tree| tree.contains(node)));
+                // A parent that is no node, such as the root, always exists.
+                let parent_exists =
+                    !matches!(parent, Parent::Node(node) if !tree.is_some_and(|tree| tree.contains(node)));
                 let count = tree.map_or(0, |tree| tree.child_count(parent));
-                is_there && index <= count && planner.insert_row(current, parent, index, data)
+                parent_exists && index <= count && planner.insert_row(current, parent, index, data)
             }
             _ => planner.add_key_row(current, &self.stored_as(handle, at)?, data),
         };
@@ -181,7 +184,8 @@ pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Co
     let mut steps = Vec::new();
     for name in names {
         let step = match &name {
-            // Only an object that is still there tells a key from the id of an item.
+            // In JSON, a text that looks like an id may also be a key. It is taken for a key only if its parent is
+            // still there, and is an object.
             Value::Text(text) if at.shape.is_json() => match plain::parse_id(text) {
                 Some(id) if !is_there || at.kind() != Some(Kind::OrMap) => Step::Item { id, index: None },
                 _ => Step::Key(name),
@@ -196,28 +200,31 @@ pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Co
     Ok(steps)
 }
 
-/// Plans to set the value that the keys and indexes in `names` lead to, below the JSON at `now`. If `next` is absent,
+/// Plans to set the value that the keys and indexes in `names` lead to, below `container`. If `next` is absent,
 /// it plans a removal, for which a missing place is no error. The index just past the end of an array appends.
-fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snapshot) -> Result<(), PlainError> {
+fn set_in(planner: &mut Planner, container: View<'_>, names: &[Snapshot], next: &Snapshot) -> Result<(), PlainError> {
     let missing =
         PlainErrorKind::Missing.because("missing parent or index: set the parent first, and leave no gap in an array");
     let Some((name, rest)) = names.split_first().map(|(name, rest)| (name.to_value(), rest)) else {
         return Err(missing);
     };
 
-    let step = now.step(&name);
+    let step = container.step(&name);
     let removes = *next == Snapshot::Absent;
-    match (step.as_ref().and_then(|step| now.below(step)), step, rest) {
+
+    // Match on what is stored under the name, the step to it, and the names that are left. An index at which an array
+    // has no item gives no step.
+    match (step.as_ref().and_then(|step| container.below(step)), step, rest) {
         (Some(inner), Some(step), [_, ..]) => {
             planner.path.push(step);
             set_in(planner, inner, rest, next)
         }
         // Remove a key even if it does not show, as it may still hold edits that arrived after its removal.
-        (_, Some(step), []) if removes => planner.push(now, plain::Op::Remove(step)),
-        (_, Some(step), []) => planner.set_or_add(now, step, next),
+        (_, Some(step), []) if removes => planner.push(container, plain::Op::Remove(step)),
+        (_, Some(step), []) => planner.set_or_add(container, step, next),
         _ if removes => Ok(()),
-        (.., []) if now.kind() == Some(Kind::List) && name == now.count().into() => {
-            planner.insert(now, Parent::Root, now.count(), next).map(drop)
+        (.., []) if container.kind() == Some(Kind::List) && name == container.count().into() => {
+            planner.insert(container, Parent::Root, container.count(), next).map(drop)
         }
         _ => Err(missing),
     }

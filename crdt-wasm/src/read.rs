@@ -39,6 +39,7 @@ impl<'s> Place<'s> {
     pub(crate) fn below(self, way: &[&Handle]) -> Option<Self> {
         let mut place = self;
         for handle in way {
+            // An item of a list, a tree or a whole map keeps its content under the single key `()`.
             let node = match (place, &handle.name) {
                 (Self::Record(record), Name::Field(name)) => record.stored(name, handle.kind),
                 (Self::Map(map), Name::Key(key)) if handle.in_whole => map.whole(key.clone())?.get((), handle.kind),

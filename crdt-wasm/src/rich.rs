@@ -98,9 +98,9 @@ pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code
 /// table, or an attribute.
 fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> {
     let mut flow = all.flow(flow_id(op.id)?);
-    let now = Some(flow.view().text());
-    let start = index_at(now, op.at)?;
-    let end = index_at(now, op.at.saturating_add(op.count))?;
+    let current_text = Some(flow.view().text());
+    let start = index_at(current_text, op.at)?;
+    let end = index_at(current_text, op.at.saturating_add(op.count))?;
     match op.action {
         RichAction::Splice => flow.splice(start..end, text(op.payload)?),
         RichAction::Table => {
@@ -154,6 +154,7 @@ fn rewrite_of(action: RichAction) -> Result<Rewrite, Code> {
 /// the ids of its characters. `seed` keys the hash that shortens those ids.
 fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) {
     let text = flow.text();
+    // From here on, positions count characters. They are converted back to code units when they are written.
     let (from, to) = (text.index_at_utf16(from), text.index_at_utf16(to.max(from)));
     let (passage, expands_beyond) = flow.excerpt(from..to);
     let Range { start, end } = passage.range;
@@ -174,9 +175,9 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
     out.u32(passage.marks.len());
     // One long value may show in many marks. Only the first has the key and the value, and the others refer to its
     // number.
-    let mut written = BTreeMap::<usize, usize>::new();
+    let mut first_mark_by_address = BTreeMap::<usize, usize>::new();
     for (number, mark) in passage.marks.iter().enumerate() {
-        let first = *written.entry(core::ptr::from_ref(mark.value).addr()).or_insert(number);
+        let first = *first_mark_by_address.entry(core::ptr::from_ref(mark.value).addr()).or_insert(number);
         [text.utf16_at(mark.range.start), text.utf16_at(mark.range.end), first]
             .into_iter()
             .for_each(|int| out.u32(int));

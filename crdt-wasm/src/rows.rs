@@ -133,7 +133,9 @@ impl Stored {
 
             // A row with a valid check that makes no sense is from a newer version. One without a check is damaged.
             let classify_error = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
+            // Keys with the same first byte are told apart by their lengths; see the table at the top of this file.
             match key {
+                // A bad check fails the load even for a delta that the arm for `copied_run` would skip.
                 [DELTA, ..] if row.is_err() => return row.map(drop),
                 [SNAPSHOT, name @ ..] if name.len() == 40 => {
                     self.take_checkpoint(name, row?).map_err(classify_error)?
@@ -168,6 +170,7 @@ impl Stored {
             Record::<Document>::decode_within(row, &Limits { set_runs_max, copied_bytes_max, ..Limits::default() })?;
         self.received.insert_run(record.own.replica, record.own.first, record.own.last);
         if let Some(first) = Dot::new(record.own.replica, record.own.first) {
+            // If these edits are unconfirmed, the hash later shows whether a peer has other edits under the same dots.
             self.checkpoints.note_record((first, record.hash64()));
         }
         if let Payload::Retire { replica, last } = record.payload {
@@ -207,6 +210,8 @@ impl Stored {
     pub(crate) fn withdraw(&mut self, withdrawal: &[u8]) -> Result<(), Code> {
         let mut from = In::new(withdrawal);
         let withdrawn = dots(from.bytes()?)?;
+
+        // Entries that keep their dots, but that the next rows write anew.
         let replaced = dots(from.rest())?;
 
         // A merge cannot forget dots, so rebuild the state from the others: the live ones, then the removed ones.
@@ -307,7 +312,7 @@ impl Stored {
         let mut rows = Rows::new(out);
         let state = &self.state;
         let (left, tried) = self.left.get_or_insert_with(|| (Left::of(&state.live()), PIECE_ENTRIES));
-        // The first says as well what was received, and what is gone.
+        // The first piece also has all received dots, and the dots of all removed entries.
         let mut received = DotSet::new();
         let mut delta = Delta::new();
         if is_first {
@@ -317,7 +322,8 @@ impl Stored {
 
         if left.len > 0 || !delta.is_empty() {
             let piece = last_piece(state, left, *tried);
-            // To start from the full count for each row would encode large values hundreds of times.
+            // The next piece starts from twice the size of this one. Halving from the full count for each row would
+            // encode large values hundreds of times.
             *tried = (2 * piece.entry_count()).clamp(2, PIECE_BYTES / 2);
             delta.merge(piece);
             rows.put_snapshot(&received, &delta);
@@ -388,28 +394,30 @@ fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<
     let len_of = |from, to| piece(from, to).encode().len();
 
     // Two parts repeat too much if, encoded apart, they are more than a third longer than the whole.
-    let repeat = |parts: usize, whole: usize| 3 * parts > 4 * whole;
+    let repeat_too_much = |parts: usize, whole: usize| 3 * parts > 4 * whole;
 
+    // Halve the piece until it is short enough, or until its halves would repeat too much.
     let mut count = left.len.min(tried);
     let mut len = len_of(0, count);
-    let mut shared = false;
+    let mut shares_much = false;
     while count > 1 {
-        let half = len_of(0, count / 2);
-        shared = repeat(half + len_of(count / 2, count), len);
-        if shared || len <= PIECE_BYTES {
+        let half_len = len_of(0, count / 2);
+        shares_much = repeat_too_much(half_len + len_of(count / 2, count), len);
+        if shares_much || len <= PIECE_BYTES {
             break;
         }
         count /= 2;
-        len = half;
+        len = half_len;
     }
-    while shared && count < left.len {
-        let more = left.len.min(2 * count);
-        let both = len_of(0, more);
-        if !repeat(len + len_of(count, more), both) {
+    // If its entries share that much, double it as long as the next dots share it too.
+    while shares_much && count < left.len {
+        let doubled = left.len.min(2 * count);
+        let doubled_len = len_of(0, doubled);
+        if !repeat_too_much(len + len_of(count, doubled), doubled_len) {
             break;
         }
-        count = more;
-        len = both;
+        count = doubled;
+        len = doubled_len;
     }
     let last = piece(0, count);
     left.len -= count;
@@ -527,8 +535,8 @@ pub(crate) fn write(
 
     // A few records are stored as they are, if they account for all that was received. Entries that change without any
     // received dot are in no record, so they need a delta.
-    let replaced = batch.received.is_empty() && !(batch.put.is_empty() && batch.remove.is_empty());
-    if batch.log_put.len() <= RECORDS_MAX && batch.received.is_subset(&recorded) && !replaced {
+    let changes_without_new_dots = batch.received.is_empty() && !(batch.put.is_empty() && batch.remove.is_empty());
+    if batch.log_put.len() <= RECORDS_MAX && batch.received.is_subset(&recorded) && !changes_without_new_dots {
         for record in &batch.log_put {
             let own = record.own;
             let mut key = vec![RECORD];
@@ -541,11 +549,16 @@ pub(crate) fn write(
         // The state is the present one, so this row already leaves out what a later batch has removed.
         let put = batch.dots();
         let mut delta = state.restrict(&put);
+
+        // `gone` collects the dots that this row retires. It begins with those that the batch has seen and that are not
+        // live.
         let mut gone = batch.seen.difference(&state.live_within(&batch.seen));
-        // An entry whose row is removed may have come to lie in another one.
+        // The replica also lists an entry in `remove` if it only regroups it. Then the batch puts it again, and it
+        // stays.
         gone.extend(batch.remove.iter().copied().filter(|dot| !put.contains(*dot)));
         gone.subtract(&batch.withdrawn);
-        // So the delta mostly creates just the dots that were received, and the row need not name them twice.
+        // The delta also creates, without entries, the received dots that are gone. So it mostly creates just the
+        // received dots, and `delta_row` need not write those a second time.
         delta.merge(Delta::retiring(batch.received.intersection(&gone), gone));
         let mut key = vec![DELTA];
         key.extend(run.to_be_bytes());

@@ -104,6 +104,9 @@ impl Ledger {
     pub(crate) fn guard(&mut self, replica: &mut Replica<Document>, ids: &[ReplicaId], is_shared: bool) {
         let loaded = core::mem::take(&mut self.loaded);
         let is_own = |first: &Dot| !is_shared || ids.contains(&first.replica());
+
+        // A watch begins at a dot. It compares by the hash of that dot's record, if a checkpoint or a stored record has
+        // it.
         for (_, unsent) in loaded.all.iter().filter(|(_, unsent)| is_own(&unsent.first)) {
             replica.watch_edits(unsent.first, Some(unsent.hash));
         }

@@ -2,6 +2,8 @@
 //!
 //! A *version* is a saved state of the document, and an *archive* holds all versions. An archive comes and goes as
 //! bytes: its only copy is that in the store.
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::{
@@ -213,12 +215,15 @@ impl Doc {
             return Err(Code::Unavailable);
         }
 
+        // Open a batch unless one is open. `before` is the own counter at which it has begun.
         self.before = self.before.or(Some(self.own_last()));
         let history = self.histories.get_mut(self.recording).filter(|_| is_recorded);
         let (noted, changes, _) = self.replica.try_edit_changes(self.now, |root| match history {
             Some(history) => history.record(root, edit).transpose().map(Some),
             None => edit(root).map(|()| None),
         })??;
+
+        // The recording enters the history only now that the edit has succeeded.
         if let Some(noted) = noted {
             noted.keep();
         }
@@ -238,6 +243,7 @@ impl Doc {
         let shape = self.shape.clone();
         let mut skipped = Vec::new();
         let changes = self.edit_root(true, &mut |root| {
+            // The closure could name places that are to stay as they are. Here there are none.
             skipped = old.restore_as(root, &shape, &|_| false);
             Ok(())
         })?;

@@ -41,7 +41,8 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
         return frontier;
     }
 
-    // Only a visit that started from nearly all writers can be one of the latest.
+    // Only a visit that started from nearly all writers can be one of the latest. The count of writers is the high part
+    // of a start, so a range of starts selects by that count.
     let recent = start(writers.saturating_sub(OVERLAP_MAX), 0)..start(writers, 0);
     let mut visits: Vec<_> = dots.runs().map(|(id, ..)| id).filter(|id| recent.contains(&start_in(*id))).collect();
     visits.dedup();
@@ -52,7 +53,7 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
     for id in visits.into_iter().rev().take(OVERLAP_MAX) {
         let mut own = DotSet::new();
         own.insert_run(id, 1, COUNTER_MAX);
-        // A digest is a sum over the runs.
+        // A digest is a sum over the runs of a set, so subtracting this writer's share gives the digest of the rest.
         writers -= 1;
         digest = digest.wrapping_sub(own.intersection(dots).digest());
         frontier.extend(Dot::new(id, dots.last(id)));

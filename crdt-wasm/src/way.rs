@@ -75,6 +75,7 @@ impl Doc {
             let hop = Hop::read(&mut from).ok()?;
             let (kind, is_whole) = kind_of(hop.kind).ok()?;
             let place = reached.as_ref().map_or_else(|| Place::Record(self.data()), |above| Place::of(above.node));
+            // An item of a list or a tree keeps its content under the single key `()`.
             let node = match (place, hop.of) {
                 (Place::Record(record), StepType::Field) => record.stored(str::from_utf8(hop.key).ok()?, kind)?,
                 (Place::List(list), StepType::Item) => {
@@ -86,7 +87,8 @@ impl Doc {
                 (Place::Map(map), StepType::Key) => {
                     let key: Value = convert::value(hop.key).ok().filter(|key| spelled_key(map, key).is_none())?;
                     if is_in_whole {
-                        // A whole map keeps each value as the item of a list under its key.
+                        // A whole map keeps each value as the item of a list under its key. `as_whole` returns the item
+                        // that shows, unless the list is of another sort or the key was removed.
                         untagged(untagged(map, &key, Kind::List)?.as_whole()??, &().into(), kind)?
                     } else {
                         untagged(map, &key, kind)?
@@ -104,6 +106,7 @@ impl Doc {
     /// Finds the node of a lasting handle. Returns `None` if it is not stored, or if anything but structs lies between
     /// it and the root.
     fn reach_lasting(&self, number: u32) -> Option<Reached<'_>> {
+        // The numbers from `NEVER` on are those of temporary handles.
         let handle = self.handles.get(number).ok().filter(|_| number < crate::table::NEVER)?;
         let HandleName::Field(name) = &handle.name else { return None };
         if handle.parent == ROOT {

@@ -34,5 +34,6 @@ pub(crate) fn write_keys(map: &DocumentMap, out: &mut Out) {
 
 /// Returns the keys under which a map holds a whole item that is not removed.
 fn keys(map: &DocumentMap) -> Vec<Value> {
+    // `as_whole` is `None` for other data under a key, and `Some(None)` for a key that was removed.
     map.iter().filter(|(_, node)| node.as_whole().flatten().is_some()).map(|(key, _)| key.clone()).collect()
 }

@@ -5,6 +5,8 @@
 //!
 //! A *batch* is a group of writes that becomes one record. `Doc::before` is set while one is open. The *window* is full
 //! when `writes_max` own writes are unconfirmed.
+//!
+//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::crdt_core::DotSet;
 use crdt_sync::{Ack, Call, Outcome};
@@ -55,11 +57,15 @@ impl Doc {
     fn unconfirmed(&self, window: &Window) -> u64 {
         let own = self.written();
         let lacking = |known: &DotSet| own.difference(known).len();
+
+        // The other permanent replicas, each with those of the own writes that it is known to have on disk.
         let others = self.replica.active_among(&own).filter(|(id, _)| *id != self.replica.id());
         let Some(voters) = &self.replica.config().voters else {
             return others.map(|(_, known)| lacking(&known)).max().unwrap_or(0);
         };
-        // What linked voters have said counts, too: the store remembers that over a restart.
+
+        // Count what each voter is known to have, and not only the answers to `move_window`. The store remembers the
+        // former over a restart.
         let mut lacked_by_voter: Vec<u64> =
             others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).collect();
         // If this replica is a voter itself, it lacks none.

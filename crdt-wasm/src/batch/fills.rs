@@ -89,10 +89,10 @@ impl Batch {
     fn has_reported_keys_of(&mut self, fill: &Fill) -> bool {
         // Index the keys of the changes that have come since the last call.
         let Fills { reported_keys, scanned_places, scanned_written, .. } = &mut self.fills;
-        let places = core::mem::replace(scanned_places, self.places.len());
-        let written = core::mem::replace(scanned_written, self.written.len());
-        let places = self.places[places..].iter().map(|place| &place.change.path);
-        for path in places.chain(self.written[written..].iter().map(|(_, change)| &change.path)) {
+        let first_place = core::mem::replace(scanned_places, self.places.len());
+        let first_written = core::mem::replace(scanned_written, self.written.len());
+        let places = self.places[first_place..].iter().map(|place| &place.change.path);
+        for path in places.chain(self.written[first_written..].iter().map(|(_, change)| &change.path)) {
             let ends = (1..=path.len()).filter(|end| matches!(path[end - 1], Step::Key(_)));
             reported_keys.extend(ends.map(|end| hash_of(self.seed, &path[..end])));
         }
@@ -122,14 +122,15 @@ impl Batch {
     /// Replaces a fill by its changes, at its original turn. Does nothing if it was expanded before.
     fn expand_fill(&mut self, number: usize) {
         let Some((turn, fill)) = self.fills.all[number].take() else { return };
-        let known = self.places.len();
-        let unannounced = self.unannounced_places.len();
+        let places_before = self.places.len();
+        let unannounced_before = self.unannounced_places.len();
         self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
 
-        // JavaScript has had this fill already, so its changes are no news.
+        // `news` has handed this fill to JavaScript already, so its changes must not be announced again. JavaScript may
+        // have cached its content, so later changes inside it must not be left out as outlined.
         if number < self.fills.announced {
-            self.unannounced_places.truncate(unannounced);
-            for place in &mut self.places[known..] {
+            self.unannounced_places.truncate(unannounced_before);
+            for place in &mut self.places[places_before..] {
                 place.is_announced = true;
                 place.is_outlined = false;
             }
