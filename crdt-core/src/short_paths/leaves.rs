@@ -42,31 +42,39 @@ fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
     let mut seen = Vec::new();
     let _ = first.edit(&mut Writer::new(ReplicaId::from_u128(9)), |text| text.push(&long_text(chance)));
     let loaded = |bytes: &[u8]| decode::<Causal<Text>>(bytes).unwrap();
+
+    // Each person is a state, its writer and its undo history.
     let mut people =
         [1, 2].map(|id| (loaded(&first.encode()), Writer::new(ReplicaId::from_u128(id)), History::<Text>::new(9)));
     for _ in 0..16 {
-        let own = chance.below(2);
-        let theirs = people[1 - own].0.diff_to(&people[own].0);
-        let (state, writer, history) = &mut people[own];
-        let mut twin = state.clone();
-        let at = chance.below(state.len() + 1);
-        let anchor = state.anchor(at, Side::Before);
-        let end = state.len().min(at + [0, 1, 40, 9_000][chance.below(4)]);
+        let actor = chance.below(2);
+        let from_other = people[1 - actor].0.diff_to(&people[actor].0);
+        let (state, writer, history) = &mut people[actor];
+        let mut before_step = state.clone();
+        let start = chance.below(state.len() + 1);
+        let anchor = state.anchor(start, Side::Before);
+        let end = state.len().min(start + [0, 1, 40, 9_000][chance.below(4)]);
+
+        // Merge the edits of the other person, undo, or splice.
         let delta = match chance.below(6) {
             0 => {
-                state.merge(&theirs);
-                theirs
+                state.merge(&from_other);
+                from_other
             }
             1 => state.edit(writer, |text| _ = history.undo(text).keep()).0,
             kind => {
                 let insert = ["", "x", "é\n", "😀"][kind - 2];
-                state.edit(writer, |text| history.record(text, |text| text.splice(at..end, insert)).keep()).0
+                state.edit(writer, |text| history.record(text, |text| text.splice(start..end, insert)).keep()).0
             }
         };
 
+        // Note where the anchor stands now, and convert positions to and from UTF-16. Merging the delta into the
+        // earlier copy gives the changes of the step.
         let index = state.resolve(&anchor);
         let answers = [index, state.utf16_at(index), state.index_at_utf16(state.len_utf16() / 2)];
-        seen.push((state.to_string(), twin.merge_changes(&delta), delta.encode(), answers));
+        seen.push((state.to_string(), before_step.merge_changes(&delta), delta.encode(), answers));
+
+        // Sometimes load the text anew, from its bytes or as a sync does, which builds its leaves again.
         match chance.below(4) {
             0 => *state = loaded(&state.encode()),
             1 => *state = synced(state, chance),

@@ -28,11 +28,14 @@ fn outcome(is_in_place: bool, then: Then) -> Outcome {
     let mut state = Causal::<Document>::new();
     let _ = state.edit(&mut writer, |root| root.list("shapes").push().lww("x").write(Timestamp::new(1, 0), "old"));
     let register = state.list("shapes").and_then(|shapes| shapes.data_at(0)?.get("x", Kind::LwwRegister));
+
+    // An overwrite in place finds the register by the dot of its only write.
     let (old, _) = register.and_then(|register| register.overwritable()).unwrap();
 
     let mut edit = |root: &mut Edit<'_, Document>| {
         let stamp = Timestamp::new(2, 0);
         if is_in_place {
+            // `before` is the time and the value of the replaced write.
             assert_eq!(root.overwrite(old, stamp, "new".into()).unwrap().before.1, Value::from("old"));
         } else {
             root.list("shapes").at(0).lww("x").write(stamp, "new");
@@ -42,6 +45,8 @@ fn outcome(is_in_place: bool, then: Then) -> Outcome {
         }
         if matches!(then, Then::Fails | Then::RemovesTheItemAndFails) { Err(EditError::Overflow) } else { Ok(()) }
     };
+
+    // Ask for the delta with its entries and for the removed entries. The check of the delta accepts everything.
     let options = EditOptions { reporting: None, has_entries: true, has_removed: true, unchecked_max: usize::MAX };
     let edited = state.try_edit_with(&mut writer, options, &mut edit, &|_| Ok(()));
 

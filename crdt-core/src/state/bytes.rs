@@ -90,14 +90,17 @@ fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimit
 /// difference.
 pub(crate) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
     // Compare 8 bytes at a time: in WebAssembly, `==` on slices takes a step for each byte.
-    let words = again.as_chunks().0;
-    let others = given.as_chunks().0;
+    let again_words = again.as_chunks().0;
+    let given_words = given.as_chunks().0;
     let mut at = 0;
-    while at < words.len() && at < others.len() && u64::from_le_bytes(words[at]) == u64::from_le_bytes(others[at]) {
+    while at < again_words.len()
+        && at < given_words.len()
+        && u64::from_le_bytes(again_words[at]) == u64::from_le_bytes(given_words[at])
+    {
         at += 1;
     }
 
-    // Find the first byte that differs in the rest.
+    // `at` has counted equal words. From here on it counts bytes, up to the first one that differs.
     at *= 8;
     at += again[at..].iter().zip(&given[at..]).take_while(|(again, given)| again == given).count();
     if at == again.len().max(given.len()) {
@@ -169,6 +172,7 @@ pub(crate) fn recode<T>(
     decode: impl FnOnce(&mut Decoder<'_>) -> Result<T, DecodeError>,
 ) -> Option<T> {
     let bytes = write(Form::State, ids_of(dots), |to| {
+        // Inside a struct, the floats of a `Custom` value are encoded as floats. Outside, they become texts.
         to.is_in_struct = true;
         to.kind(kind);
         encode(to);
@@ -190,6 +194,8 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
     let no_ids = Ids::default();
     let mut from = Decoder::new(bytes, &no_ids);
     let format = from.byte()?;
+
+    // The high four bits name the format, and the low four its version, which starts at 1.
     if format >> 4 != FORMAT >> 4 || format < FORMAT {
         return Err(DecodeError { at: 0, kind: DecodeErrorKind::NotOurs });
     }
@@ -197,6 +203,7 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
         return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(format & 0x0f) });
     }
 
+    // The second byte has the form in its high three bits, and the number of ids in its low five.
     let byte = from.byte()?;
     let form = FORMS.into_iter().find(|form| *form as u8 == byte >> 5 && wanted.contains(form));
     let Some(form) = form else {
@@ -205,11 +212,13 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
 
     let mut count = usize::from(byte & 0x1f);
     if count == MANY_IDS {
+        // An id takes 16 bytes, so a count for which too few bytes are left is refused.
         count = from.count(16)?.saturating_add(MANY_IDS);
     }
 
     for _ in 0..count {
         let id = from.raw(16)?.try_into().expect("16 bytes");
+        // No encoder lists an id twice.
         if !ids.insert(ReplicaId::from_bytes(id)) {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }

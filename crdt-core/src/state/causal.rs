@@ -337,6 +337,8 @@ impl<S: DotStore> Causal<S> {
     /// removed entries.
     fn effect_of(&self, delta: &Delta<S>) -> Effect<S> {
         let mut effect = Effect { added: Vec::new(), removed: Vec::new() };
+
+        // Entries under unseen dots are added. Those under seen dots count only if they outrank the live one.
         let [fresh, known] = delta.entries.by_seen(&self.seen);
         for dot in fresh.into_iter().through(DotRun::iter) {
             effect.added.push((dot, delta.entries.get(dot).expect("it has an entry")));
@@ -455,16 +457,17 @@ impl<S: DotStore> Causal<S> {
     /// removes the retired entries and updates the seen dots.
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
+        // Only a dot that was seen here can have two different entries, and a delta rarely has such dots.
         let replaced = self.outranked(delta, &self.known_in(delta));
-        let before = self.held.len();
+        let len_before = self.held.len();
         let held = &mut self.held;
         held.copy_unseen(theirs, &self.seen);
-        let grew = held.len() > before || !replaced.is_empty();
+        let has_changed = held.len() > len_before || !replaced.is_empty();
         for (dot, _, entry) in replaced {
             held.take_out(dot);
             held.put_in(dot, entry);
         }
-        grew
+        has_changed
     }
 
     /// Ends a merge whose entries are in: removes the live dots in `gone`, and adds `own` and `retired` to the seen

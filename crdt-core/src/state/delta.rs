@@ -163,7 +163,8 @@ impl<S: DotStore> Delta<S> {
 
     /// Merges another delta into this one, which then has the effect of both. Returns whether it has changed.
     fn join(&mut self, other: &Self) -> bool {
-        // An entry goes if the other side knows its dot and has no entry for it.
+        // An entry here goes if the other delta retires its dot, or creates that dot without an entry. The second case
+        // cannot occur if the other delta only adds.
         let mut gone = self.entries.among(&other.retired);
         if !other.only_adds() {
             for dots in self.entries.among(&other.own) {
@@ -176,8 +177,8 @@ impl<S: DotStore> Delta<S> {
         self.entries.take_out(&gone);
         grew |= self.own.union_with(&other.own);
 
-        // What one side creates and the other retires was retired at birth. It is taken out before it is counted: a removal
-        // that is merged again says nothing new.
+        // A dot that one delta creates and the other retires is retired at birth in the group, so it belongs in `own`
+        // alone. Such dots are left out before the union, or merging a removal again would count as a change.
         grew |= self.retired.union_with(&other.retired.difference(&self.own));
         if !self.retired.is_disjoint(&other.own) {
             self.retired.subtract(&other.own);
@@ -193,6 +194,8 @@ impl<S: DotStore> Delta<S> {
     /// dots.
     fn take_in(&mut self, other: &Self) -> bool {
         let seed = self.own.seed();
+
+        // Mostly this delta knows none of the dots that the other creates, and all entries are copied.
         if self.own.is_disjoint(&other.own) && self.retired.is_disjoint(&other.own) {
             self.entries.copy_unseen(&other.entries, &DotSet::new(), seed);
             return false;

@@ -109,15 +109,15 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.retire_here(dot);
     }
 
-    /// Removes the entry of a dot without checking whether it belongs to the voters. Data types use it for dots that
-    /// they have found in their own entries, as the check lists all voters.
+    /// Removes the entry of a dot without checking whether it belongs to the voters. That check collects the dots of
+    /// all voters on each call. A data type skips it for dots that it has found among its own entries.
     pub(crate) fn retire_here(&mut self, dot: Dot) {
         self.scope_mut().retire(dot);
     }
 
-    /// Removes an old entry of the register that the last `put` has written. This is cheaper than
-    /// [`retire_here`](Self::retire_here), as a change report knows the place already. Tests can turn that off to
-    /// compare both.
+    /// Removes an old entry of the register that the last `put` has written. Unlike [`retire_here`](Self::retire_here),
+    /// it does not tell the change report, which has noted that register at the `put`. Tests can turn this short path
+    /// off to compare both.
     pub(crate) fn retire_overwritten(&mut self, dot: Dot) {
         #[cfg(test)]
         if !crate::short_paths::ShortPath::KnownPlace.is_open() {
@@ -161,6 +161,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
         #[cfg(not(crdt_small))]
         if let Reach::Inside(scope) = &mut self.reach {
             scope.retire_unfit(
+                // The first argument appends the steps below this cursor, once the struct needs the path.
                 &|path| path.extend(step()),
                 if overwrites { unfit::Which::Overwritten(S::KIND) } else { unfit::Which::All },
             );
@@ -244,6 +245,7 @@ pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<[DotRun; 4]> {
 /// Returns the dots in the field `$voters` of a store, if that is a record. Removals must spare them.
 fn dots_of_voters<S: DotStore>(store: &S) -> DotSet {
     let mut dots = DotSet::new();
+    // The set lies among the fields without a Rust type. Only a struct or a `Document` has those.
     let fields = store.untyped().filter(|fields| !fields.is_empty());
     if let Some(voters) = fields.and_then(|fields| fields.g_set(crate::Document::VOTERS)) {
         voters.visit(&mut |run, _| _ = dots.insert_dots(run));

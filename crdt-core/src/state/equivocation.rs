@@ -28,7 +28,8 @@ pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs:
         let Some(mine) = mine(dot) else { continue };
         let Some(theirs) = theirs.get(dot) else { continue };
 
-        // Charge the estimated bytes of the larger entry, with its keys.
+        // Charge the estimated bytes of the larger entry, with its keys. The free bytes let any number of small entries
+        // be compared.
         let weight = S::weigh(&mine, DEPTH_MAX).max(S::weigh(&theirs, DEPTH_MAX)).unwrap_or(0);
         room = room.saturating_sub(weight.saturating_sub(COMPARED_BYTES_FREE));
         if room == 0 {

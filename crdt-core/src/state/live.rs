@@ -129,7 +129,8 @@ impl Iterator for SetBits {
     }
 }
 
-/// Iterates over the runs of set bits, as the first bit and the length of each.
+/// Iterates over the runs of set bits, as the first bit and the length of each. It clears each run in its copy of the
+/// bits, so the next run begins at the lowest bit that is left.
 fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
     core::iter::from_fn(move || {
         let word = bits.iter().position(|word| *word != 0)?;
@@ -143,6 +144,8 @@ fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
                 bits[word] &= !(u64::MAX >> (64 - ones) << at);
             }
             end += ones;
+
+            // The run can go on in the next word only if it reaches the end of this one.
             if ones == 0 || !end.is_multiple_of(64) {
                 break;
             }
@@ -206,7 +209,7 @@ impl<P: Place> Places<P> {
     fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
             Places::Line { .. } => *self = self.leave_line(bits, at, place),
-            // The last stretch covers this bit with the same place already.
+            // The last stretch covers this bit with the same place already. A stretch is its first bit and its place.
             Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
             Places::Stretches(_) => self.insert_stretch(bits, at, at, place),
             Places::Each(places) => {
@@ -232,6 +235,8 @@ impl<P: Place> Places<P> {
                 stretches.push((at as u8, place));
                 *self = Places::Stretches(stretches);
             }
+            // A stretch stays when its dots are removed, so the last one may begin at `at` or above it. Pushing another
+            // would then break their order.
             Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) < at) => {
                 all.push((at as u8, place));
             }
@@ -245,26 +250,28 @@ impl<P: Place> Places<P> {
         let Places::Stretches(stretches) = self else { return };
 
         // The stretches `from..to` begin within the new one, and are replaced.
-        let begins_by = |at: usize| stretches.partition_point(|(first, _)| usize::from(*first) < at);
+        let count_before = |at: usize| stretches.partition_point(|(first, _)| usize::from(*first) < at);
         let is_last = stretches.last().is_none_or(|(begin, _)| usize::from(*begin) < first);
         let (from, to) =
-            if is_last { (stretches.len(), stretches.len()) } else { (begins_by(first), begins_by(last + 1)) };
-        let end = stretches.get(to).map_or(PAGE as usize, |(first, _)| usize::from(*first));
+            if is_last { (stretches.len(), stretches.len()) } else { (count_before(first), count_before(last + 1)) };
+        let next_begin = stretches.get(to).map_or(PAGE as usize, |(first, _)| usize::from(*first));
 
-        // What follows in the same stretch keeps its place.
-        let between = || mask_of(Run { first: last as u64 + 1, last: end as u64 - 1 }, 0);
-        let follows = last + 1 < end && bits.iter().zip(between()).any(|(held, between)| held & between != 0);
-        let rest = if follows { to.checked_sub(1).map(|before| stretches[before].1.clone()) } else { None };
+        // Set bits between `last` and the next stretch must keep their place, so the `rest` of their stretch begins
+        // anew behind `last`. The `new` stretch is not needed if the one before it has the same place.
+        let between = || mask_of(Run { first: last as u64 + 1, last: next_begin as u64 - 1 }, 0);
+        let has_bits_behind =
+            last + 1 < next_begin && bits.iter().zip(between()).any(|(held, between)| held & between != 0);
+        let rest = if has_bits_behind { to.checked_sub(1).map(|before| stretches[before].1.clone()) } else { None };
         let rest = rest.filter(|rest| *rest != place).map(|rest| ((last + 1) as u8, rest));
-        let goes_on = from.checked_sub(1).is_some_and(|before| stretches[before].1 == place);
-        let new = (!goes_on).then_some((first as u8, place));
+        let joins_previous = from.checked_sub(1).is_some_and(|before| stretches[before].1 == place);
+        let new = (!joins_previous).then_some((first as u8, place));
         stretches.drain(from..to);
 
         for stretch in [rest, new].into_iter().flatten() {
             stretches.insert(from, stretch);
         }
 
-        // Too many short stretches take more room than one place for each dot.
+        // Once there are more than half as many stretches as dots, go back to one place for each dot.
         if stretches.len() * STRETCH / 2 > count(bits) + last - first + 1 {
             let mut all = *bits;
             (first..=last).for_each(|at| all[at / 64] |= 1 << (at % 64));
@@ -283,6 +290,8 @@ impl<P: Place> Places<P> {
     #[cold]
     fn try_stretches(&mut self, bits: &Bits, at: usize) {
         let Places::Each(places) = self else { return };
+
+        // Each change of place begins another stretch. Convert only if a stretch has `STRETCH` dots on average.
         let changes = places.windows(2).filter(|pair| pair[0] != pair[1]).count();
         if (changes + 1) * STRETCH > places.len() {
             return;
@@ -303,20 +312,20 @@ impl<P: Place> Places<P> {
     /// axis. Any other takes another form.
     #[cold]
     fn leave_line(&self, bits: &Bits, at: usize, place: P) -> Self {
-        let before = count(bits);
-        if before == 1 {
-            let only = set_bits(*bits).next().expect("one bit is set");
-            let held = self.get(bits, only);
+        let dot_count = count(bits);
+        if dot_count == 1 {
+            let only_bit = set_bits(*bits).next().expect("one bit is set");
+            let only_place = self.get(bits, only_bit);
             for axis in 1..=P::AXES {
                 // The origin is the place of bit 0, so go back from the only dot by its bit number.
-                let origin = held.along(axis, (only as u32).wrapping_neg());
+                let origin = only_place.along(axis, (only_bit as u32).wrapping_neg());
                 if origin.along(axis, at as u32) == place {
                     return Places::Line { origin, axis };
                 }
             }
         }
 
-        let mut places = Vec::with_capacity((before + 1).next_power_of_two().max(4));
+        let mut places = Vec::with_capacity((dot_count + 1).next_power_of_two().max(4));
         places.extend(set_bits(*bits).map(|at| self.get(bits, at).into_owned()));
         places.insert(rank(bits, at), place);
         let mut places = Places::Each(places);
@@ -454,7 +463,8 @@ impl<P: Place> Pages<P> {
                 return false;
             }
 
-            // A page with one place for all its dots gets a second one.
+            // A line along axis 0 has one place for all its dots. If the run has another place, the line becomes one
+            // stretch, to which the match below adds a second.
             if let Places::Line { origin, axis: 0 } = &page.places
                 && origin != place
             {
@@ -466,6 +476,7 @@ impl<P: Place> Pages<P> {
                     page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
                 }
                 Places::Stretches(_) => {
+                    // The run may reach beyond this page, so its ends are clamped to the first and the last bit.
                     let at = |counter: u64| (counter.clamp(number * PAGE, number * PAGE + (PAGE - 1)) % PAGE) as usize;
                     page.places.insert_stretch(&page.bits, at(run.first), at(run.last), place.clone());
                     page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
@@ -508,7 +519,8 @@ impl<P: Place> Pages<P> {
                 digest = digest.wrapping_add(dots.digest());
             }
 
-            // Lines and stretches hold for any subset of their bits.
+            // Only the form with one place for each dot has anything to remove. Lines and stretches stay right for the
+            // remaining bits.
             match page.places {
                 Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
                 _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
@@ -553,6 +565,7 @@ fn visit_bits<P: Place>(
 
     let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
     match &page.places {
+        // Along axis 0, all dots have the same place.
         Places::Line { origin, axis: 0 } => {
             bit_runs(chosen).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), origin));
         }
@@ -696,7 +709,8 @@ impl<P: Place> Live<P> {
     pub(crate) fn to_dot_set(&self) -> DotSet {
         let mut set = DotSet::with_seed(self.rows.seed());
         for (replica, pages) in self.rows.iter() {
-            // Runs that touch are joined here, or a long text would take an insertion for each page.
+            // `open` is the range of counters that is not in the set yet. Runs that touch are joined in it, or a long
+            // text would take an insertion for each page.
             let mut open = 0..0;
             for page in pages.0.iter() {
                 for (first, len) in bit_runs(page.bits) {
@@ -782,13 +796,15 @@ impl<P: Place> Live<P> {
     /// `live` ones. The dots of a run may lie at several places.
     pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
         let mut retired = Vec::new();
+        // Only the replicas that have both live dots here and seen dots there matter. Walk the pages of both states
+        // side by side.
         for (replica, pages, seen) in self.rows.common(seen.by_id()) {
             let mut theirs = live.rows.get(replica).into_iter().through(|pages| pages.0.iter()).peekable();
             for page in pages.0.iter() {
                 while theirs.next_if(|other| other.number < page.number).is_some() {}
                 let live = theirs.next_if(|other| other.number == page.number).map_or([0; WORDS], |other| other.bits);
 
-                // Equal pages are skipped before anything is computed for them.
+                // If the same dots are live on both sides, none was removed, and the seen dots need not be read.
                 if live != page.bits {
                     let seen = mask(seen, page.number);
                     let gone = bits_of(|word| page.bits[word] & seen[word] & !live[word]);

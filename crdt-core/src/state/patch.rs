@@ -141,6 +141,7 @@ impl<'w> Writing<'w> {
     pub(crate) fn new_keys(self) -> Option<&'w Rows> {
         match self.op {
             _ if !self.path.is_empty() => None,
+            // Rows with ids are the items of a list or the nodes of a tree, and no keys.
             Op::Rows(.., rows) if !self.is_at_item && !rows.tag().has_ids() => Some(rows),
             Op::Fill(rows) if self.is_at_item => Some(rows),
             _ => None,
@@ -149,7 +150,8 @@ impl<'w> Writing<'w> {
 
     /// Makes the edit in the store that it begins at, and adds the ids of the items that it makes to `created`.
     fn apply<S: DotStore>(self, edit: &mut Edit<'_, S>, created: &mut Vec<Dot>) -> Result<(), EditError> {
-        // Only the rows of a list or a tree may need several writes. An array of JSON makes room by itself.
+        // Only the rows of a list or a tree, which are those with ids, may need several writes. An array of JSON
+        // handles that by itself. `write_plain` passes the edit down its path, and makes it there.
         let (mut rows, parent, mut index) = match self.op {
             Op::Rows(parent, index, rows) if rows.tag().has_ids() && !rows.tag().is_json() => {
                 (rows.clone(), *parent, *index)
@@ -159,8 +161,8 @@ impl<'w> Writing<'w> {
             _ => return S::write_plain(edit, self).map(|id| created.extend(id)),
         };
 
-        // A list declines rows that it cannot place together at the index. Inserting a single item makes room, as that
-        // may move its neighbours.
+        // A list declines rows that it cannot place together at the index, and returns `None`. Inserting a single item
+        // makes room, as only that may move its neighbours.
         let mut times = self.times;
         while rows.count() > 0 {
             let all = Op::Rows(parent, index, rows.clone());

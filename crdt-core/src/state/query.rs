@@ -78,8 +78,9 @@ impl Tag {
     /// were removed. At each depth, either the tags are unchanged, or the tag that owns the container is still there.
     /// An undo puts an entry back only then.
     pub(crate) fn are_same(before: &[Self], now: &[Self]) -> bool {
-        let stays = |depth| before.iter().any(|tag| tag.depth == depth && tag.is_owner && now.contains(tag));
-        before.iter().chain(now).all(|tag| before.contains(tag) && now.contains(tag) || stays(tag.depth))
+        // Each tag must be on both sides, unless the tag that owned the container at its depth is still there.
+        let owner_stays = |depth| before.iter().any(|tag| tag.depth == depth && tag.is_owner && now.contains(tag));
+        before.iter().chain(now).all(|tag| before.contains(tag) && now.contains(tag) || owner_stays(tag.depth))
     }
 }
 

@@ -141,7 +141,7 @@ impl Rows {
     pub(crate) fn split_first(&self) -> Option<(Self, Self)> {
         let [first, second, ..] = self.starts() else { return None };
 
-        // The label of a row is null, which takes one byte.
+        // Skip the null before the item, which takes one byte. The content of an item is the body of a map.
         let content = Self::new(Tag::MAP, self.bytes()[first.offset + 1..second.offset].to_vec())?;
         Some((content, Self { layout: self.layout.clone(), skipped: self.skipped + 1 }))
     }

@@ -25,6 +25,7 @@ impl Elements {
     pub(crate) fn read(self, node: &Node, all: Snapshot) -> Snapshot {
         let fitting = |value: &Value| self.convert(value).map(Cow::into_owned);
         match (node, all) {
+            // The siblings are the concurrent writes, with the winner last.
             (Node::LwwRegister(register), _) => register
                 .siblings()
                 .into_iter()

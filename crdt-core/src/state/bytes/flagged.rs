@@ -23,7 +23,7 @@ pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     from.is_flagged = false;
     let store: S = store.ok()?;
 
-    // Write it again with flags, and compare.
+    // Write it again with flags, and compare. `origin` is the dot that all dots are written relative to.
     let given = from.between(start, from.position());
     let mut again = Encoder::new(from.table());
     again.origin = from.origin;
@@ -42,7 +42,8 @@ pub(crate) fn to_canonical<S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> O
     }
 
     let converted = super::read(bytes, limits, &[Form::State, Form::Delta, Form::Additions], |form, from| {
-        // The header and the sets of dots are the same in both encodings, so they are copied.
+        // The header and the sets of dots are the same in both encodings, so they are copied. A state has its seen
+        // dots, a delta its created and its retired ones, and a delta that only adds has no set.
         let dot_sets = match form {
             Form::State => 1,
             Form::Delta => 2,

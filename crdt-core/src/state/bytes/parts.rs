@@ -79,6 +79,7 @@ impl<S: DotStore> Entries<S> {
             return;
         }
         match self {
+            // A single 0 stands for an empty store.
             Entries::Few(row) if row.is_empty() => to.byte(0),
             Entries::Few(row) => {
                 let mut store = S::default();
@@ -120,6 +121,8 @@ impl<S: DotStore> Entries<S> {
     fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let start = from.position();
         let store: S = read_root(from)?;
+
+        // Encode with the same table of ids and the same `origin`, the dot that all dots are written relative to.
         let mut again = Encoder::new(from.table());
         again.origin = from.origin;
         write_root(&store, &mut again);
@@ -131,21 +134,22 @@ impl<S: DotStore> Entries<S> {
 
     /// Converts a store that was just read into entries, and returns them with their dots. Fails if it has a dot twice.
     fn from_store(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        let mut len = 0;
-        let mut last = None;
-        store.visit(&mut |dots, place| (len, last) = (len + dots.len(), Some((dots.first(), place))));
+        let mut dot_count = 0;
+        let mut last_run = None;
+        store.visit(&mut |dots, place| (dot_count, last_run) = (dot_count + dots.len(), Some((dots.first(), place))));
 
         // Most deltas have one entry. An index would cost them more than the entry.
-        if len < 2 {
+        if dot_count < 2 {
             let mut entries = Self::new();
             let mut dots = DotSet::with_seed(from.seed());
-            if let Some((dot, place)) = last {
+            if let Some((dot, place)) = last_run {
                 entries.put(dot, store.entry(dot, &place), from.seed());
                 dots.insert(dot);
             }
             return Ok((entries, dots));
         }
 
+        // Building the index from dots to entries finds any dot that occurs twice.
         let held = Indexed::of(store, from.seed()).map_err(|_| from.error(DecodeErrorKind::DotTwice))?;
         let dots = held.live.to_dot_set();
         Ok((Entries::Many(Box::new(held)), dots))

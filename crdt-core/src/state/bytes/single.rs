@@ -19,8 +19,9 @@ impl<S: DotStore> Entries<S> {
         }
 
         to.kind(S::KIND);
-        // After a failure only the bytes are taken back. What the encoder has noted of kinds and sequences holds for
-        // the general path, too.
+        // If the store declines, its bytes are taken back. The encoder may also have noted the version of the format
+        // that these kinds need, and that a text or a list was written. That can stay, as the general path writes the
+        // same entry.
         let is_written = S::encode_one(*dot, entry, to).is_some();
         if !is_written {
             to.out.truncate(start);
@@ -39,12 +40,15 @@ impl<S: DotStore> Entries<S> {
         let mut entries = Self::new();
         let mut dots = DotSet::with_seed(from.seed());
 
-        // A single 0 stands for no entries.
+        // Read from a copy of the decoder, which replaces `from` only on success.
         let mut ahead = from.fork();
+
+        // A single 0 stands for no entries.
         if ahead.peek() == Some(0) {
             ahead.byte().ok()?;
         } else {
             ahead.kind().ok().filter(|kind| *kind == S::KIND)?;
+            // `inside` counts one level against the limit of nesting, as the general path does.
             let (dot, entry) = ahead.inside(S::decode_one)?;
             entries.put(dot, entry, from.seed());
             dots.insert(dot);

@@ -119,12 +119,14 @@ impl<S: DotStore> Causal<S> {
     /// Visits the dots that merging this delta would add or remove, in runs that share a place, each with its first
     /// entry. `retired` are the live dots that the delta removes.
     fn for_each_touch(&self, delta: &Delta<S>, retired: &[DotRun], visit: &mut dyn FnMut(Touch, &S::Entry)) {
+        // Entries under unseen dots are added. `known` are the dots of the other entries of the delta.
         let [fresh, known] = delta.entries.by_seen(&self.seen);
         for dots in fresh {
             visit(Touch::Added(dots), &delta.entries.get(dots.first()).expect("it has an entry"));
         }
 
-        // Two replicas have used one dot for different entries, and that of the delta wins.
+        // If two replicas have used one dot for different entries, and the entry in the delta wins, it replaces the one
+        // here.
         for (dot, mine, theirs) in self.outranked(delta, &known) {
             visit(Touch::Removed(dot.into()), &mine);
             visit(Touch::Added(dot.into()), &theirs);

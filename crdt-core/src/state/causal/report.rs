@@ -242,7 +242,7 @@ impl<S: DotStore> Reporter<S> {
     /// show or hide. `entry` is that of the first dot in `touch`. `size` tells the stores how much the step may remove,
     /// so that they can skip an item that stays in view anyway.
     pub(super) fn touch(&mut self, state: &Causal<S>, touch: Touch, entry: &S::Entry, size: StepSize) {
-        // An added entry may replace another one under the same dot.
+        // An added entry may replace another one under the same dot, so it counts as a possible removal.
         let removed_max = size.removed + size.added;
         let Some((place, kind)) = self.note_place(state, touch, entry, removed_max) else { return };
         let (is_removal, is_dependent) = match touch {
@@ -250,17 +250,21 @@ impl<S: DotStore> Reporter<S> {
             _ => (false, false),
         };
 
+        // Note the tree of a touched node, as the step may move other nodes of it by making or breaking a cycle. The
+        // path of the tree is that of the node without its last step.
         if kind == Kind::Tree {
             let TouchedPlace { path, kinds, .. } = &self.places[place];
             let path = &path[..path.len().saturating_sub(1)];
-            // A merge goes by dots, so the edges of one tree mostly follow each other.
+            // A merge goes by dots, so the edges of one tree mostly follow each other. `begin_step` drops the other
+            // duplicates.
             if self.trees.last().is_none_or(|last| last.path != path || last.kinds != *kinds) {
                 self.trees.push(TreeStep { path: path.to_vec(), kinds: kinds.clone(), edge: entry.clone() });
             }
         }
 
-        // Only the entries that keep a node, an item or the value of a whole map in view have dependents. Those of an
-        // entry that is a dependent itself are known already, and nothing can lie in an item that this edit is making.
+        // Only an entry that keeps a node, an item or the value of a whole map in view has dependents. Such a value has
+        // the kind `EwFlag` here. Skip the search if the entry lies in an item whose entries were collected already, or
+        // inserts an item that is new in this edit and so still empty.
         let is_being_made = self.is_edit && kind == Kind::List && self.is_unseen_item(state, place);
         let may_have_dependents = match kind {
             Kind::Tree => !self.revealed.contains(&place),
@@ -268,6 +272,8 @@ impl<S: DotStore> Reporter<S> {
             _ => false,
         };
         if may_have_dependents {
+            // Ask the store for the dependents. It finds none if more than `going` entries keep the item in view, as
+            // one of those stays.
             let query = Reveal { going: if is_removal { removed_max } else { 0 }, found: DotSet::new() };
             let found = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
             self.dependents.union_with(&found);
@@ -299,7 +305,8 @@ impl<S: DotStore> Reporter<S> {
         entry: &S::Entry,
         removed_max: usize,
     ) -> Option<(usize, Kind)> {
-        // An edit reads its place at once. A merge gets only the path here.
+        // An edit reads its place at once. A merge observes the entry in the empty store, which gives only the path, so
+        // that it does not read a place again for each entry there.
         let mut path = Path::with_capacity(4);
         let mut kinds = Vec::with_capacity(8);
         let observed = if self.is_edit { &state.held.store } else { &self.empty }.observe(entry, &mut path);
@@ -314,15 +321,19 @@ impl<S: DotStore> Reporter<S> {
         // A merge reads the state only for a new place. One reading serves for the items on the path and for its end.
         let mut reading = None;
 
-        // Go down the path, until it enters something new that the outline reports as a whole. The nth item on the
-        // path belongs to the nth list or tree among the kinds.
+        // Go down the path, until it enters something new that the outline reports as a whole. `at` counts the steps of
+        // the path, while `store` and `list` are positions in `kinds`. The nth item on the path belongs to the nth list
+        // or tree among the kinds.
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
         for at in 0..path.len() {
+            // An outer store holds the entry only through another store inside it.
             let is_outer_store = |store: usize| store + 1 < kinds.len();
             is_outlined = match &mut path[at] {
                 Step::Item { id, index } => {
                     let list = lists.next().unwrap_or(0);
                     let index = index.take();
+
+                    // An outline leaves out what lies inside a new item or node, but not that item or node itself.
                     let may_outline = outline != Outline::Nothing && is_outer_store(list) && !state.seen.contains(*id);
                     let path = &path[..=at];
                     let kinds = &kinds[..=list];
@@ -332,8 +343,8 @@ impl<S: DotStore> Reporter<S> {
                             self.was_absent(node)
                         }
                     } else {
-                        // The item is a place, too: an edit in it may bring it back, or be the last that was left of
-                        // it.
+                        // The item is a place, too: an entry inside it may bring it back, or be the last that kept it
+                        // in the list.
                         let item = self.find_place(path, kinds).unwrap_or_else(|| {
                             let index = if self.is_edit {
                                 index
@@ -343,14 +354,16 @@ impl<S: DotStore> Reporter<S> {
                             let item = self.add_place(path.to_vec(), kinds.to_vec(), entry_number, observed_at(index));
                             self.places[item].is_item = true;
 
-                            // Earlier steps may have shifted it. `correct_indexes` takes that back.
+                            // Earlier steps of the edit may have shifted the item. Log its present index, from which
+                            // `correct_indexes` computes the original one.
                             if let Some(index) = index.filter(|_| !self.list_steps.is_empty()) {
                                 self.list_steps.push((item, ListStep::Seen(ItemAt { index, item })));
                             }
                             item
                         });
 
-                        // A write inside an item that shows cannot move that. After any other, its index is read again.
+                        // A write inside an item that is in the list cannot change the index of that item. After any
+                        // other write or removal, `end_step` reads the index again.
                         let keeps_index = index.is_some() && is_outer_store(list) && matches!(touch, Touch::Added(_));
                         if self.is_edit && !keeps_index && !matches!(touch, Touch::Dependent(_)) {
                             self.items.push(ItemStep { index, place: item });
@@ -360,7 +373,8 @@ impl<S: DotStore> Reporter<S> {
                         may_outline && self.was_absent(Some(item))
                     }
                 }
-                // The value of a whole map counts as a flag around its data.
+                // The value of a whole map counts as a flag around its data. If that flag was absent before, the value
+                // is new, and the outline leaves out its content.
                 Step::Key(_) if outline == Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
                     kinds[store] == Kind::EwFlag && is_outer_store(store) && {
                         let key = self.find_place(&path[..=at], &kinds[..=store]);
@@ -405,11 +419,11 @@ impl<S: DotStore> Reporter<S> {
 
     /// Adds touched characters to the [`TextStep`] of their text, and finds the others that share their positions.
     fn note_characters(&mut self, state: &Causal<S>, place: usize, touch: Touch, entry: &S::Entry, removed_max: usize) {
-        let nth = *self.places[place].text.get_or_insert_with(|| {
+        let text_step = *self.places[place].text.get_or_insert_with(|| {
             self.texts.push(TextStep { place, ..TextStep::default() });
             self.texts.len() - 1
         });
-        let text = &mut self.texts[nth];
+        let text = &mut self.texts[text_step];
 
         let (set, dots) = match touch {
             Touch::Added(dots) => (&mut text.added, dots),
@@ -421,6 +435,7 @@ impl<S: DotStore> Reporter<S> {
             return;
         }
 
+        // Ask the text for the sharers of these characters. It adds them to those found earlier in this step.
         let query = Sharers { dots, going: removed_max, found: text.sharers.take() };
         text.sharers = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
     }
@@ -430,7 +445,8 @@ impl<S: DotStore> Reporter<S> {
     pub(super) fn begin_step(&mut self, state: &Causal<S>, retired: &DotSet) {
         let mut dependents = mem::take(&mut self.dependents);
 
-        // An edge that is overruled, as it would close a cycle, may come into force by any change of its tree.
+        // Any change of a tree may break a cycle, and so put an overruled edge into force. These edges count as
+        // dependents, so that their nodes are read before the step. Each tree is searched once.
         if self.trees.len() > 1 {
             self.trees.order_by(|one, other| (&one.path, &one.kinds).cmp(&(&other.path, &other.kinds)));
             self.trees.dedup_by(|one, other| one.path == other.path && one.kinds == other.kinds);
@@ -456,6 +472,7 @@ impl<S: DotStore> Reporter<S> {
             }
             text.removed_pieces = state.visible_pieces(&text.removed);
 
+            // Save what shows of each run of dependents, so that `end_step` can tell whether it has come or gone.
             if !text.dependents.is_empty() {
                 state.held.live.among(&text.dependents.difference(&text.removed), |dots, _| {
                     let dots = DotSet::from_iter([dots]);
@@ -470,7 +487,8 @@ impl<S: DotStore> Reporter<S> {
     /// if no step is open.
     fn end_step(&mut self, state: &Causal<S>) {
         for TextStep { place, mut added, mut removed_pieces, sharers, dependents_before, .. } in self.texts.drain(..) {
-            // Dependents that were hidden count as added if they show now, and the others as removed if they do not.
+            // A run of dependents that was hidden counts as added, which has an effect only if it shows now. One that
+            // showed counts as removed if it is hidden now.
             for (dots, pieces) in dependents_before {
                 if pieces.is_empty() {
                     added.union_with(&dots);
@@ -479,6 +497,8 @@ impl<S: DotStore> Reporter<S> {
                 }
             }
 
+            // With sharers, a character can be both removed and added. `may_stay` drops a splice that replaces a text
+            // by itself.
             let text = &mut self.places[place];
             let may_stay = sharers.is_some_and(|dots| !dots.is_empty());
             text.splices.append(&mut change::splices_of_pieces(removed_pieces, state.visible_pieces(&added), may_stay));
@@ -498,7 +518,8 @@ impl<S: DotStore> Reporter<S> {
         }
         self.list_steps.extend(inserted.into_iter().rev().map(|(index, item)| (item, ListStep::Inserted(index))));
 
-        // A new cycle may be broken at a node that the step does not name. Its overruled edge says where it was.
+        // The step may have closed a cycle, which is broken by overruling the edge of some node that the step does not
+        // touch. That node has moved, and was not read before. Its overruled edge says where it was.
         for tree in mem::take(&mut self.trees) {
             for (dot, before) in state.overruled_edges(&tree.edge) {
                 let Some(edge) = state.held.entry(dot) else { continue };
@@ -507,6 +528,7 @@ impl<S: DotStore> Reporter<S> {
                 self.empty.observe(&edge, &mut path);
                 S::kinds_of(&edge, &mut kinds);
 
+                // Skip a node that was read before the step, or that no reader sees.
                 if self.find_place(&path, &kinds).is_none() && state.read_place(&edge).observed != Observed::Absent {
                     let node = self.add_place(path, kinds, self.entries.len(), before);
                     self.places[node].is_displaced = true;
@@ -517,8 +539,8 @@ impl<S: DotStore> Reporter<S> {
         self.revealed = Default::default();
     }
 
-    /// Gives each item the index that it had before the whole edit. One that the edit has touched late was read at an
-    /// index that earlier steps had shifted.
+    /// Gives each item the index that it had before the whole edit. An item that a later step touches first was read at
+    /// an index that earlier steps had shifted. Each such item has a `Seen` in the log.
     fn correct_indexes(&mut self) {
         if !self.list_steps.iter().any(|(_, step)| matches!(step, ListStep::Seen(_))) {
             return;
@@ -534,6 +556,7 @@ impl<S: DotStore> Reporter<S> {
         let mut order: Vec<_> = (0..self.list_steps.len()).collect();
         order.order_by(|one, other| list_of(one).cmp(&list_of(other)).then(one.cmp(other)));
 
+        // Take back the insertions and removals that came before each `Seen` in its list.
         let mut originals = Vec::new();
         for of_one_list in order.chunk_by(|one, other| list_of(one) == list_of(other)) {
             let steps: Vec<_> = of_one_list.iter().map(|at| self.list_steps[*at].1).collect();
@@ -549,7 +572,8 @@ impl<S: DotStore> Reporter<S> {
         self.end_step(state);
         self.correct_indexes();
 
-        // Unless the order of the writes is wanted, sort by path. Displaced nodes come last, as they were found.
+        // Unless the order of the writes is wanted, sort by path, and then by the kind of the store. Nodes that a cycle
+        // has displaced come last, in the order in which they were found.
         let Reporting { is_in_order, has_paths, .. } = self.wanted;
         let mut report = Report { changes: Vec::with_capacity(self.places.len()), ..Report::default() };
         let mut order: Vec<_> = (0..self.places.len()).collect();
@@ -582,18 +606,22 @@ impl<S: DotStore> Reporter<S> {
             }
 
             // The path of a change has the indexes that hold now.
-            for (at, step) in path.iter_mut().enumerate() {
+            for (depth, step) in path.iter_mut().enumerate() {
                 if let Step::Item { index, .. } = step {
-                    *index = index_at(&reading.path, at);
+                    *index = index_at(&reading.path, depth);
                 }
             }
 
-            // An item that was only edited has kept its place among the others. Only a sorted report has its new index.
+            // An item that was only edited inside gets a change only if it came or went, or if its index has shifted
+            // and the report is sorted. All other places get one, and those that look as before are dropped below.
             let after = if is_item { observed_at(index_at(&path, path.len() - 1)) } else { reading.observed.clone() };
             let came_or_went = (before == Observed::Absent) != (after == Observed::Absent);
             if !is_item || *is_arranged || came_or_went || before != after && !is_in_order {
+                // An edit has splices from several steps, which are combined into one ascending list.
                 let splices = if self.is_edit { compose::compose_all(mem::take(splices)) } else { mem::take(splices) };
                 let change = Change { path, before, after, splices };
+
+                // The place looks as before, but a write there may have made a key of a map above it come or go.
                 if !is_item && change.may_hide_a_key() {
                     report.unseen.push(change.path.clone());
                 }
@@ -602,7 +630,8 @@ impl<S: DotStore> Reporter<S> {
         }
         change::leave_out_unchanged(&mut report.changes);
 
-        // Indexes hold for one merge. The path of one item marks its end, for callers that join several reports.
+        // The indexes in the changes hold only for this merge. So if there are any, `unseen` ends with the path of one
+        // such item, by which a caller that joins several reports finds where this one ends.
         if !is_in_order {
             let has_index = |change: &&Change| {
                 matches!((&change.before, &change.after), (Observed::Index(_), _) | (_, Observed::Index(_)))
@@ -662,6 +691,7 @@ impl<S: DotStore> Causal<S> {
     /// Lists the overruled edges of the tree that `edge` belongs to, each with the position that it would give its
     /// node.
     fn overruled_edges(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
+        // The query follows the path of the edge down to its tree, which fills in the answer.
         Overruled::default().ask(&mut edge.clone(), Some(&self.held.store), None).0
     }
 

@@ -97,20 +97,20 @@ impl<S: DotStore> Checkpoint<S> {
     }
 
     /// Sets a checkpoint at the writer's last dot, and saves its running totals. It looks for them only under the dots
-    /// in `own`, which are the totals of an earlier checkpoint, and under the writer's counters after `since`.
-    fn among(mut own: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
+    /// in `candidates`, which are the totals of an earlier checkpoint, and under the writer's counters after `since`.
+    fn among(mut candidates: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
         let replica = writer.id();
         let last = writer.last();
         let held = &state.held;
         if last > since {
-            own.insert_run(replica, since + 1, last);
+            candidates.insert_run(replica, since + 1, last);
         }
 
         let mut totals = Causal::<S>::with_seed(held.live.seed());
         // Only its store knows whether an entry is a running total. So ask how the entry would move, with a renaming
         // that covers no dots.
         let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), len: 0, to: replica, later: Vec::new() };
-        held.live.among(&own, |dots, place| {
+        held.live.among(&candidates, |dots, place| {
             if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, None, None)
                 == Moves::InPart
             {
@@ -210,6 +210,7 @@ fn rename<S: DotStore>(
     totals: Option<&S>,
     state: Option<&S>,
 ) -> Moves {
+    // The query passes each store on the path of the entry. The answer stays `Whole` unless one of them changes it.
     Reissue { dot, renaming: renaming.clone(), moves: Moves::Whole }.ask(entry, totals, state).moves
 }
 

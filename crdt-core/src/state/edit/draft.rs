@@ -98,11 +98,12 @@ impl<S: DotStore> Draft<S> {
         transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
         let answer = f(&mut transaction.cursor());
 
-        // Move what a rollback needs back into the draft.
+        // Move what a rollback needs back into the draft: the removed entries, among them the register writes that were
+        // overwritten in place, and the refusal.
         transaction.take_replaced();
         let taken = transaction.taken.take();
         let refused = transaction.refused;
-        // To drop it would end the edit. It owns nothing any more.
+        // Dropping the transaction would end the edit. Forgetting it leaks nothing, as it owns no memory any more.
         mem::forget(transaction);
         self.taken = taken.unwrap_or_else(Entries::new);
         self.refused = refused;

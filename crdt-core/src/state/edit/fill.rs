@@ -40,6 +40,7 @@ impl<S: DotStore> Edit<'_, S> {
 
     /// Adds rows to a map that lacks their keys. Returns their first dot, unless they take none.
     pub(crate) fn add_keys(&mut self, rows: &Rows, times: Times) -> Result<Option<Dot>, EditError> {
+        // There is nothing to add if the rows take no dot, or if the edit is refused for lack of dots.
         let Some(fill) = (rows.dots() > 0).then(|| self.reserve_for(rows, times)).flatten() else { return Ok(None) };
 
         // Build only the first entry, which leads the others to their place.
@@ -57,10 +58,14 @@ impl<S: DotStore> Edit<'_, S> {
     pub(crate) fn add_fill(&mut self, fill: &Fill, way: S::Entry) -> Result<(), EditError> {
         let mut built = Built { fill, levels: levels_of::<S>(&way), taken: 0 };
 
-        // Only commits may write red data. If the rows may have any, each entry has to be checked for that.
+        // Red data is what only a commit, an edit in one agreed order, may write. If the rows may have any, each entry
+        // has to be checked for that. Otherwise `attach` sends the rows to their container by way of the root, and
+        // returns false if a store on the way cannot pass them on.
         if S::HAS_RED || !self.scope_mut().attach(way.clone(), &mut built) {
             return self.put_one_by_one(fill, &way);
         }
+
+        // A container of another type stops reading early, and so takes fewer dots.
         if built.taken == fill.dots.len() { Ok(()) } else { Err(UNFIT) }
     }
 
@@ -163,6 +168,7 @@ impl Built<'_> {
     /// Returns how many stores lie around the container of the rows, given their way from the root. Returns `None` if
     /// an entry might be too deep there.
     pub(crate) fn depth_on<S: DotStore>(&self, way: &S::Entry) -> Option<usize> {
+        // `self.levels` counts the stores of the way from the container down. The others lie around the container.
         let depth = levels_of::<S>(way) - self.levels;
 
         // The depth limit counts levels of nesting, of which no store takes more than two.

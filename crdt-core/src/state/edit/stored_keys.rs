@@ -18,6 +18,7 @@ use crate::{Document, DotRun, DotSet, DotStore, Node};
 /// `K` is the key of the cursor that the entry comes from. Only the declared fields of a struct convert their keys.
 #[inline]
 pub(super) fn put<S: DotStore, K: 'static>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> bool {
+    // Most structs have no original key, which is cheap to check. They keep originals with their untyped fields.
     TypeId::of::<K>() == TypeId::of::<FieldName>()
         && scope.store().and_then(S::untyped).is_some_and(Document::has_respelled_keys)
         && put_with_stored_keys(scope, entry).is_some()
@@ -30,23 +31,24 @@ fn put_with_stored_keys<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry)
     let len = S::span(entry);
     let first = scope.ledger().next_dot(len)?;
     let mut new = S::default();
-    // The bytes of what is too large or too deep cannot be read. The edit refuses it.
+    // An entry that is too large or too deep could not be decoded below. Leave it to the usual write, which refuses it.
     S::weigh(entry, crate::codec::DEPTH_MAX)?;
     new.graft(first, entry.clone());
 
-    // Replace the keys in an untyped copy. Decoding that as `S` gives the entry its originals, as if a page had sent
-    // it.
+    // Replace the keys in an untyped copy, or give up if none changes. Then encode that copy and decode it as `S`. This
+    // gives the entry its originals, as if a page had sent it.
     let stored = scope.store()?.untyped()?.with_stored_keys(&untyped(&new)?)?;
     let dots = DotSet::from_iter(dots_of(&new));
-    let new = recode(&dots, S::KIND, &|to| Node::encode_many(S::KIND, &[&stored], to), |from| S::decode_many(1, from))?
-        .pop()?;
+    let respelled =
+        recode(&dots, S::KIND, &|to| Node::encode_many(S::KIND, &[&stored], to), |from| S::decode_many(1, from))?
+            .pop()?;
 
     // Write the result in the order of its dots, so that it takes the same ones.
     let mut runs = alloc::vec::Vec::<(DotRun, S::Place)>::new();
-    new.visit(&mut |dots, place| runs.push((dots, place)));
+    respelled.visit(&mut |dots, place| runs.push((dots, place)));
     runs.sort_by_key(|(dots, _)| dots.first());
     for (dots, place) in runs {
-        dots.iter().for_each(|dot| scope.put(new.entry(dot, &place)));
+        dots.iter().for_each(|dot| scope.put(respelled.entry(dot, &place)));
     }
     Some(())
 }

@@ -30,6 +30,8 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
     /// request to the cursor above, with its own step before the path.
     pub(super) fn pass_up(&mut self, below: Below<'_>, which: Which<'_>) {
         let key: &dyn Any = &self.key;
+        // The type of the key tells what this cursor stands at: a field of a struct, or else a key of a map, an item or
+        // a node.
         let Some(FieldName(field)) = key.downcast_ref() else {
             let below = |path: &mut Path| {
                 path.extend(S::map_key(key).map(Step::Key).or_else(|| item_of(key)));
@@ -38,6 +40,8 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
             return self.up.retire_unfit(&below, which);
         };
 
+        // The struct keeps unfit values with its untyped fields, among the originals: the entries that it has to pass
+        // on as their writers wrote them. Most structs have none.
         let Some(unknown) = self.up.store().and_then(S::untyped).filter(|unknown| unknown.has_originals()) else {
             return;
         };
@@ -45,8 +49,8 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
         let mut path = Path::from([Step::Field((*field).into())]);
         below(&mut path);
         for dot in unknown.unfit_at(path, which) {
-            // A commit, which is an edit in one agreed order, may have taken the place for a free one, as it could not
-            // see the value. So it is refused rather than overwrite that.
+            // A commit, which is an edit in one agreed order, cannot see an unfit value, and may have taken the place
+            // to be free. So it is refused, and does not overwrite that value.
             if matches!(which, Which::Overwritten(_)) && self.up.ledger().is_in_order() {
                 return self.up.ledger().refuse(EditError::Mismatch);
             }
@@ -58,6 +62,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
 /// Returns the step to the list item or tree node that the key of a cursor names. The value of a whole map is stored as
 /// an item, but has no step.
 fn item_of(key: &dyn Any) -> Option<Step> {
+    // The key of an item is its `Name`, and that of a node its dot. `Rule::Value` marks the value of a whole map.
     let name = key.downcast_ref::<Name>().filter(|name| Rule::of(&name.branch) != Rule::Value);
     name.map(Name::id).or(key.downcast_ref::<Dot>().copied()).map(crate::types::view::item)
 }

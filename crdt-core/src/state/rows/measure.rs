@@ -103,6 +103,7 @@ impl Measure<'_> {
     /// Returns whether the body goes on. If not, it skips the byte that ends it. Truncated bytes count as going on, so
     /// that the next read fails.
     fn has_more(&mut self) -> bool {
+        // The second half consumes the end mark that was peeked, and is always false.
         self.from.peek() != Some(END) || self.from.byte().is_err()
     }
 
@@ -121,6 +122,7 @@ impl Measure<'_> {
         let inside = around.inside(label_weight);
         match kind {
             Kind::OrSet => self.count_entry(inside, 1),
+            // A key of an `LwwMap` has one value, whose write takes a timestamp.
             Kind::LwwMap => {
                 self.taken.stamps += 1;
                 self.leaf(around.inside(label_weight))?;
@@ -129,7 +131,8 @@ impl Measure<'_> {
             // The value of a whole map is stored as an item of a list under its key, which is one more store.
             Kind::OrMap if tag.is_whole() => self.item(inside.inside(0))?,
             _ => {
-                // The check of each entry refuses a name that is too long.
+                // A field name that is too long makes the edit fail. This value of `levels` has the entries put one by
+                // one, where the name is refused.
                 if kind == Kind::Record && label_weight > NAME_BYTES_MAX {
                     self.levels = usize::MAX;
                 }
@@ -143,6 +146,8 @@ impl Measure<'_> {
     fn item(&mut self, around: Around) -> Option<()> {
         self.items.push(self.taken.dots);
         self.count_entry(around, 1);
+
+        // The content of an item is a map without a tag of its own.
         self.children(Tag::MAP, Kind::OrMap, around)
     }
 
@@ -152,6 +157,7 @@ impl Measure<'_> {
         let tag = Tag(self.from.byte().ok().filter(|_| around.levels <= 2 * DEPTH_MAX)?);
         match tag.kind()? {
             _ if tag.is_json_value() => self.json_value(tag, around),
+            // A flag has no body. Its only entry enables it.
             Kind::EwFlag => {
                 self.count_entry(around.inside(0), 1);
                 Some(())
@@ -161,6 +167,7 @@ impl Measure<'_> {
                 self.taken.stamps += 1;
                 self.leaf(around)
             }
+            // A text takes one dot for each character.
             Kind::Text => {
                 let text = str::from_utf8(self.from.text_bytes()?).ok()?;
                 self.taken.text_bytes += text.len();
@@ -183,14 +190,16 @@ impl Measure<'_> {
         let before = self.taken;
         self.taken.stamps += u64::from(tag.is_timed());
 
-        // An id puts the value into a list, and the content into a map.
+        // With an id, the register holds the list `[id, value]`, and the content lies under the id in a map. Either is
+        // one more level.
         let around = if tag.has_content_id() { around.inside(0) } else { around };
         self.leaf(around)?;
         if self.has_more() {
             self.tagged_body(around)?;
         }
 
-        // Nested values have counted their dots already, so start from the count before.
+        // Nested values have added their dots to `json_dots` already. Start from the count before, so that none counts
+        // twice.
         self.taken.json_dots = before.json_dots + self.taken.dots - before.dots;
         Some(())
     }
@@ -210,6 +219,8 @@ impl Measure<'_> {
         if self.from.peek()? == TEXT {
             return Some(self.from.text_bytes()?.len()).filter(|len| *len <= VALUE_BYTES_MAX);
         }
+
+        // Null, a boolean and a small integer are skipped without building a value.
         self.from.skip_small_scalar().or_else(|| self.decode_value(around))
     }
 
