@@ -264,15 +264,19 @@ fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j
 /// Plans an edit at a pointer as a patch, without writing anything. Returns `None` if the place is not there, and an
 /// error if the value is too large or is not JSON. The root can only be set.
 fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
+    // `true` turns off the refusal of `Red` data while planning. The edit itself still checks for that.
     let mut planner = Planner::new(true);
     let mut names = names_of(pointer)?;
     let last = names.pop();
+
+    // Walk to the object or array that holds the place. That also gives the planner the path to it.
     let around = find(root, &names, &mut planner.path)?;
 
     // The last name is read both as an index and as a step. The empty pointer has none, and names the root.
     let planned = match (last.map(|last| (index_of(around, &last), step_of(around, &last))), act) {
         (None, Act::Set(value)) => planner.assign(root, None, &value.into()),
         (None, _) => return Some(Err(EditError::NotJson)),
+        // Only a key or an item that is there can be removed.
         (Some((_, step)), Act::Remove) => {
             planner.push(around, Op::Remove(step.filter(|it| around.below(it).is_some())?))
         }
@@ -280,6 +284,7 @@ fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditErr
         (Some((Some(index), _)), Act::Insert(value)) | (Some((Some(index), None)), Act::Set(value)) => {
             planner.insert(around, Parent::Root, index, &value.into()).map(drop)
         }
+        // Set an existing item, or a key of an object. In an object, an insert does the same.
         (Some((_, step)), Act::Set(value) | Act::Insert(value)) => planner.set(around, step?, &value.into()),
     };
 

@@ -52,6 +52,9 @@ impl Counter {
             if zeros.last > dots.last().counter() {
                 break;
             }
+
+            // `after` reads the amount so many dots behind the last zero. A copy goes on with a positive label, its
+            // negation, and an amount.
             let after = |steps| Dot::new(replica, zeros.last + steps).map_or(0, |dot| self.entry(dot, &()));
             if zeros.amount == 0 && after(1) > 0 && after(2) == -after(1) && after(LABEL_LEN) != 0 {
                 copies.push((after(1), after(LABEL_LEN), Dot::known(replica, zeros.last)));
@@ -79,6 +82,7 @@ impl Counter {
     /// once. `now` is the present counter, and `removed` has the entries that the undone edit has removed. See
     /// [`DotStore::undo`](crate::DotStore::undo).
     pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        // Returns the label of a removed entry, if that was part of a copy itself.
         let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);
         match (&mut undoing.query, now.and_then(|now| now.copies.as_deref())) {
             // The undo writes the three entries of a label through this query.
@@ -87,8 +91,9 @@ impl Counter {
             (Query::Restore(restore), _) if old_label(restore.dots.first()).is_none() => {
                 restore.label = Some(label_of(restore.dots.first()));
             }
-            // The undo asks which removed entries may share one copy. Equal amounts are different increments, unless
-            // they have the same label.
+            // The undo asks for a key by which removed entries may share one copy. Equal amounts are different
+            // increments, unless they have the same label. So the key of an entry in a copy is the label, the amount
+            // and its position among the four, and any other entry has the counter of its own dot.
             (Query::Identity(Identity { dot, key }), _) => {
                 *key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
                     let copy = removed.copies_among((*dot).into()).pop();
@@ -104,7 +109,7 @@ impl Counter {
                 }
             }
             // The undo asks for the copies of some increments. They are looked for only within an item or a node that
-            // was brought back.
+            // was brought back, and `restorers` has the entries that did that.
             (Query::Copies(query), _) if query.restorers.is_empty() => {}
             (Query::Copies(query), Some(copies)) => {
                 for dot in query.dots.iter() {
@@ -114,7 +119,7 @@ impl Counter {
                 }
             }
             // The counter has no labels, so a release without them has written the increments back. Any equal entry may
-            // then be a copy.
+            // then be a copy, and all dots of the counter are offered as candidates.
             (Query::Copies(_), None) => undoing.rivals_in(now),
             _ => {}
         }

@@ -137,6 +137,9 @@ impl PnCounter {
         if (up, down) == (0, 0) {
             return Ok(Self::new());
         }
+
+        // `change_alone` lends the totals of the replica, and updates the cached value. The closure stores the new
+        // totals only if neither overflows. The delta is a counter with just these totals.
         let total = self.totals.change_alone(replica, |total| total.checked_add(up, down).inspect(|sum| *total = *sum));
         Ok(Self { totals: large(Totals::single(replica, total?)) })
     }

@@ -101,6 +101,8 @@ impl<S: DotStore> Causal<S> {
 
         // Add the amounts that the row has to repeat, and find the writer's old rows that it replaces.
         let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
+
+        // The transaction is undoable: unless it is committed, dropping it rolls the edit back.
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);
         replaced.into_iter().for_each(|dot| transaction.root().retire_here(dot));

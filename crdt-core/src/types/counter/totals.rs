@@ -275,7 +275,10 @@ impl<T: Total> Totals<T> {
     /// the total of another replica.
     pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) -> Option<Dot> {
         let Query::Reissue(Reissue { dot, renaming, moves }) = &mut undoing.query else { return None };
+        // `renaming.first` is the first dot that moves, so its replica is the old id.
         let dot = Some(*dot).filter(|dot| dot.replica() == renaming.first.replica())?;
+
+        // Tell the caller that only a part of this entry moves.
         *moves = Moves::InPart;
         *total = total.since(&|part| before.map_or(0, |rows| rows.amount(dot.replica(), part)));
         Some(dot)
@@ -321,6 +324,7 @@ impl<T: Total> Totals<T> {
         let mut mine: &mut [Row<T>] = &mut [];
         for mut theirs in other.rows.chunks() {
             while let Some(next) = theirs.first() {
+                // Skip the chunks here that end before the next row of `other`.
                 while mine.last().is_none_or(|last| last.replica < next.replica)
                     && let Some(chunk) = chunks.next()
                 {
@@ -328,7 +332,8 @@ impl<T: Total> Totals<T> {
                 }
 
                 let from = mine.iter().take_while(|row| row.replica < next.replica).count();
-                // Mostly both have the same replicas from here on.
+                // Mostly both have the same replicas from here on. Join rows pairwise until the replicas differ, or the
+                // row here has a dot, which is a counter other than 0.
                 let mut matched = 0;
                 for (mine, theirs) in mine[from..].iter_mut().zip(theirs) {
                     if mine.key() != (theirs.replica, 0) {
@@ -395,9 +400,10 @@ impl<T: Total> Totals<T> {
 
     /// Decodes `count` stores that [`encode_many`](Self::encode_many) wrote.
     pub(super) fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+        // Each dot is followed by a total of at least one byte, which bounds how many dots the bytes may claim.
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
-        let total = dots.iter().map(|dots| dots.len()).sum();
-        let mut totals = T::read_column(total, from)?.into_iter();
+        let row_count = dots.iter().map(|dots| dots.len()).sum();
+        let mut totals = T::read_column(row_count, from)?.into_iter();
         let store = |dots: SmallVec<[Dot; 1]>| {
             let mut store = Self::default();
             for (dot, total) in dots.into_iter().zip(totals.by_ref()) {

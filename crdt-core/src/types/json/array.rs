@@ -47,6 +47,8 @@ impl<'j> Container<'j> {
         let key = Value::from(index);
         let packed = self.packed.get(index)?;
         let slot = Slot::under(self.map, &key);
+
+        // A later write under the index replaces the packed number, and a flag there means that the item was removed.
         self.value(slot, Some(packed)).filter(|_| slot.get(Kind::EwFlag).is_none())
     }
 
@@ -79,6 +81,7 @@ impl<'j> Container<'j> {
     /// Returns the ids and values of all items that a reader sees, in order.
     pub(crate) fn items(self) -> Vec<(Dot, Shown<'j>)> {
         let mut items = Vec::new();
+        // Adds a packed item by its original index, or an ordinary one from its data in the list.
         let mut add = |id: Dot, item: Option<&'j DocumentItem>| {
             if let Some(shown) =
                 packed_index(id).map_or_else(|| Some(self.listed_item(item?)), |index| self.packed_item(index))
@@ -124,19 +127,21 @@ impl<'j> Container<'j> {
 
     /// Returns the index of an item in the array, or `None` if no reader sees it.
     pub(crate) fn position(self, id: Dot) -> Option<usize> {
-        let listed = self.list.and_then(|list| list.position(id));
+        let list_index = self.list.and_then(|list| list.position(id));
 
         // Start from the index in the list. Each unlisted packed item before it adds one, and each removed one that is
         // still listed subtracts one. An unlisted item is itself among the exceptions.
         let mut shift = 0;
-        for (at, packed) in self.exceptions().into_iter().take_while(|(at, _)| listed.is_none_or(|own| *at <= own)) {
+        for (at, packed) in self.exceptions().into_iter().take_while(|(at, _)| list_index.is_none_or(|own| *at <= own))
+        {
             match packed {
                 Some(packed) if packed == id => return at.checked_add_signed(shift),
                 Some(_) => shift += 1,
-                None if listed == Some(at) => return None,
+                // The item itself is a removed packed item that is still in the list.
+                None if list_index == Some(at) => return None,
                 None => shift -= 1,
             }
         }
-        listed?.checked_add_signed(shift)
+        list_index?.checked_add_signed(shift)
     }
 }

@@ -58,6 +58,8 @@ impl JsonRows<'_> {
                 self.to.tag(Tag::of_json_value(is_timed, true));
                 self.pieces(text);
             }
+            // Decline a container that is not split into its parts, and the placeholders for a rich text and for
+            // unchanged data.
             Snapshot::Scalar(Value::List(_) | Value::Record(_)) | Snapshot::Foreign(..) | Snapshot::Same(_) => {
                 return None;
             }
@@ -90,6 +92,8 @@ impl JsonRows<'_> {
     /// timestamp.
     fn array(&mut self, items: &[Snapshot], are_timed: bool) -> Option<()> {
         self.to.value(&Value::List(Vec::new()));
+
+        // An empty array has no content. The end mark below then follows its register, in place of a tag.
         if !items.is_empty() {
             self.to.tag(Tag::ARRAY);
         }
@@ -111,6 +115,7 @@ impl JsonRows<'_> {
         self.to.value(&Fields::default().into());
 
         let mut entries = entries.iter().filter(|(_, data)| !data.is_absent()).peekable();
+        // An empty object has no content. The end mark below then follows its register, in place of a tag.
         if entries.peek().is_some() {
             self.to.tag(Tag::OBJECT);
         }

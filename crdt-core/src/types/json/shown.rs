@@ -123,7 +123,8 @@ impl<'j> Container<'j> {
     /// Returns what a reader sees at a place in this container, or `None` if nothing shows. `slot` is all that is
     /// stored there. `packed` is the value of a packed item until somebody writes there.
     pub(super) fn value(self, slot: Slot<'j, '_>, packed: Option<&'j Value>) -> Option<Shown<'j>> {
-        // `Json` has no marker, so it ignores a value that only another type can have written.
+        // The winning write of the register counts, or else the packed value. `Json` has no marker that keeps other
+        // types out, so it ignores a value that only another type can have written.
         let tag =
             slot.register().and_then(LwwRegister::get).or(packed).filter(|tag| self.is_whole || is_of_json(tag))?;
         if !matches!(tag, Value::List(_) | Value::Record(_)) {
@@ -143,6 +144,7 @@ impl<'j> Container<'j> {
                 Shown::Array(Self { map, list: home.list(), packed, levels: levels + 1, ..inner })
             }
             Value::Record(_) => Shown::Object(Self { map: home.map(), ..inner }),
+            // The tag is `[id, n]`, with the number of pieces.
             _ => Shown::Long(Self { map: home.map(), ..inner }),
         })
     }

@@ -25,6 +25,7 @@ fn is_due(map: &DocumentMap, turn: u64, keys_mean: usize) -> bool {
 /// Makes the id under which the content of a new container lies. It holds the dot of the container's tag, and the low
 /// 16 bits of its time in case that dot is issued again.
 pub(crate) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
+    // A counter has at most 48 bits, so both fit in one `u64`.
     Value::Bytes([&dot.replica().to_bytes()[..], &(stamp.ms() << 48 | dot.counter()).to_be_bytes()].concat())
 }
 
@@ -57,19 +58,22 @@ pub(super) fn owns(tag: &Value, key: Option<&Value>) -> bool {
 pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains: &mut Vec<(Option<Dot>, DotRun)>) {
     let Some(map) = around.map.filter(|map| sweep != Sweep::Never && is_due(map, turn, KEYS_MEAN)) else { return };
     for (key, node) in map.samples(usize::MAX) {
+        // The content of a container is a map or a list under a key of an object.
         if !matches!((key, node.kind()), (Value::Text(_), Kind::OrMap | Kind::List)) {
             continue;
         }
 
         let register = Slot::Key(map, key).register();
         let mut is_json = None;
+
+        // `inner` is the key of the content in the map beside the register, or `None` for the list there.
         let mut add_if_unowned = |inner: Option<&Value>, content: &Node| {
             if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
                 return;
             }
-            // In `WholeJson`, all unowned content is remains. In `Json`, it may belong to another type, above all at
-            // the top. So it must look like JSON, and either have lost its tag at this replica, or be nested if `sweep`
-            // allows that.
+            // In `WholeJson`, all unowned content is remains. In `Json`, it may belong to another type that shares the
+            // key, above all in the root object. So it must look like JSON. And either this replica has lately seen its
+            // tag go, or it lies below the root object and `sweep` is `Nested`.
             let is_nested = sweep == Sweep::Nested && around.levels > 1;
             if around.is_whole
                 || (is_nested || map.has_lost_tag(key))
@@ -81,7 +85,7 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
 
         match node {
             Node::OrMap(inner) => {
-                // A map without any tag is far more likely to hold remains.
+                // A map without any tag beside it is far more likely to hold remains, so it is examined more often.
                 if is_due(inner, turn, if register.is_some() { KEYS_MEAN / 4 } else { 4 * KEYS_MEAN }) {
                     inner.samples(usize::MAX).for_each(|(key, content)| add_if_unowned(Some(key), content));
                 }

@@ -83,6 +83,8 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
         }
         (Query::Visibility(visibility), _) => {
             visibility.is_in_json = visibility.is_in_json || begins_json(slot, name, entry, visibility);
+
+            // Without a shape, nothing tells which kind readers use if a name outside JSON has stores of several kinds.
             visibility.is_unclear |=
                 visibility.json_depth.is_none() && !visibility.is_in_json && slot.nodes().count() > 1;
 
@@ -104,8 +106,10 @@ fn begins_json(slot: Slot<'_, '_>, name: &Value, entry: &NodeEntry, visibility: 
         return true;
     }
     match visibility.json_depth {
+        // A shape has told how many stores lie between the start of the JSON and the entry.
         Some(depth) => depth > 0 && depth == depth_of(entry),
         None => {
+            // JSON lies under keys and in items, so a field of a struct is never taken for a place of it.
             let has_container = !matches!(slot, Slot::Field(..)) && Shown::guess(slot).is_some();
             has_container || (visibility.recalls_tags && matches!(slot, Slot::Key(map, key) if map.has_lost_tag(key)))
         }
@@ -129,6 +133,7 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
     let winner = slot.register().and_then(LwwRegister::winner);
     let shown = winner.map(|(_, (_, value))| value);
     let loss = match (Location::of(entry), shown, &*entry) {
+        // A write to the register may have lost. `Detail::Around` asks only about the containers around the entry.
         (Location::AtPlace, Some(shown), NodeEntry::LwwRegister((stamp, value))) if detail > Detail::Around => {
             loss_of_write(slot, *stamp, value, shown, detail)
         }
@@ -138,6 +143,8 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
         (Location::InContent(None | Some(Value::Int(_))), None, _) if is_packed_item => None,
         (Location::InContent(key), Some(tag), _) if owns(tag, key) => None,
         (Location::InContent(key), ..) => {
+            // A key that is an id holds the dot of its tag. If that dot is unseen, the tag is not gone but still to
+            // come.
             visibility.origin = key.and_then(dot_of);
             Some(loss_of_content(slot, key, detail))
         }
@@ -147,8 +154,8 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
     visibility.hidden = Some(reason);
     visibility.winner = winner.map(|(dot, _)| dot);
 
-    // The winning write and the content that it owns show instead. A packed array that is hidden in part is itself that
-    // write.
+    // List as blockers what shows in place of the entry: the winning write and the content that it owns. A packed array
+    // that is hidden only in part is itself that write, and has no blockers.
     if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && reason != Hidden::InPart) {
         visibility.blockers.insert(dot);
         add_dots_of(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);
@@ -220,6 +227,7 @@ fn substitute_tag(slot: Slot<'_, '_>, key: Option<&Value>) -> Value {
             // The array needs a packed item for each index under which something was written.
             let mut packed = Vec::new();
             for (key, node) in slot.map().into_iter().through(DocumentMap::iter) {
+                // The keys ascend, so padding with nulls up to the index and then pushing puts each item in its place.
                 let Value::Int(index @ 0..) = key else { continue };
                 packed.resize((*index).min(PACKED_MAX as i128) as usize, Value::Null);
                 let is_array = matches!(node.kind(), Kind::OrMap | Kind::List);

@@ -117,11 +117,13 @@ impl<'c, 'e> Cursor<'c, 'e> {
     /// Walks to the object or array at the edit's path, applies the operation there, and sweeps the remains that it has
     /// found on the way. Returns `None` if there is no such container, or if the operation does not fit it.
     fn write(mut self) -> Option<Wrote> {
-        // The counter of the next dot decides which objects this edit searches for remains.
+        // The counter of the next dot decides which objects this edit searches for remains, so that edits take turns.
         let turn = self.edit.next_dot(1).map_or(0, Dot::counter);
         let mut remains = Vec::new();
         let mut shown = Shown::root(self.edit.view(), self.is_whole);
         let mut steps = self.at.path.iter();
+
+        // Follow the path. At each container, collect its remains, and add its id, if it has one, to the route.
         let around = loop {
             let (Shown::Object(around) | Shown::Array(around)) = shown else { return None };
             remains_in(around, self.at.sweep, turn, &mut remains);
@@ -132,8 +134,11 @@ impl<'c, 'e> Cursor<'c, 'e> {
         };
 
         let is_array = matches!(shown, Shown::Array(_));
+
+        // The ids of the items before and behind the gap at an index of the array.
         let neighbours = |index: usize| [index.checked_sub(1).and_then(|index| around.id(index)), around.id(index)];
         let wrote = match self.at.op {
+            // An array has only items, and an object only keys.
             Op::Put(step, _) | Op::Remove(step) if is_array != matches!(step, Step::Item { .. }) => return None,
             Op::Put(step, value) => {
                 self.route.push(hop(around, step)?);
@@ -159,7 +164,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
                 Wrote::Rows(self.add_keys(rows, self.at.times).ok()?)
             }
             &Op::Move(id, _, to) if is_array => {
-                // `to` is the index after the move, and the item still counts among those before it.
+                // `to` is the index after the move. An item that moves to a higher index still stands before its gap
+                // now, so that gap is at `to + 1`.
                 let between = neighbours(to + usize::from(around.position(id)? < to));
                 self.enlist(id);
 
@@ -173,7 +179,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
         };
 
         for (tag, dots) in remains {
-            // Content whose tag has not arrived only looks removed.
+            // Content whose tag has not arrived only looks removed, and must stay. Remains are removed without a record
+            // in the undo history.
             if tag.is_none_or(|tag| self.edit.has_seen(tag)) {
                 self.edit.retire_hidden(dots);
             }
@@ -200,6 +207,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
     /// beside it.
     fn enlist(&mut self, id: Dot) {
         if packed_index(id).is_some() && self.position(id).is_none() {
+            // A packed item has no insertion. An entry that keeps it under its fixed name makes it appear in the list.
             self.list().put(ItemEntry::kept(packed_name(id)));
         }
     }
@@ -208,6 +216,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
     /// `None` stands for an end of the array.
     fn list_index_between(&mut self, between: [Option<Dot>; 2]) -> Option<usize> {
         between.into_iter().flatten().for_each(|id| self.enlist(id));
+
+        // The index is right behind the first neighbour, or 0 at the start of the array.
         between[0].map_or(Some(0), |before| Some(self.position(before)? + 1))
     }
 
@@ -216,6 +226,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
         let name = self.list().insert_item(index, Rule::Whole);
         let id = name.id();
         self.route.push(Hop::Item(name));
+
+        // A container needs no id here, as no other value can have been in a new item.
         self.put(value, false);
         self.route.pop();
         id
@@ -230,6 +242,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
         let mut left = rows.clone();
         while left.count() > 0 {
             if let Some(first) = self.list().insert_rows(index, &left, times)? {
+                // If an earlier row went in by itself, `first` is not the first dot of all rows.
                 return Ok(Some(first).filter(|_| left.count() == rows.count()));
             }
 
@@ -310,8 +323,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
             return self.edit.put(entry_at(&self.route, NodeEntry::LwwRegister((self.at.stamp(), value.clone()))));
         }
 
-        // Any other value is one row of the map or the item that it lies in, so the route steps back to that for the
-        // write.
+        // Any other value is written as one row of the map or the item that it lies in, so the route steps back to that
+        // for the write. The row begins with its key, which in an item is null.
         let hop = self.route.pop();
         let mut to = RowWriter::default();
         match &hop {

@@ -109,25 +109,26 @@ impl<M: Removable> Edit<'_, Items<M>> {
         })
     }
 
-    /// Puts an item before the one at `index`, and returns its name. It moves the item `known` there, or inserts a new
-    /// item with this `rule` if that is `None`.
-    fn put_before(&mut self, index: usize, known: Option<Name>, rule: Rule) -> Name {
+    /// Puts an item before the one at `index`, and returns its name. It moves the item `to_move` there, or inserts a
+    /// new item with this `rule` if that is `None`.
+    fn put_before(&mut self, index: usize, to_move: Option<Name>, rule: Rule) -> Name {
         self.retire_lone_moves();
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
         let (branch, misplaced) = self.branch_for(index, next, rule);
         let empty = Items::default();
         let list = self.view().unwrap_or(&empty);
 
-        // If the sequence is nested too deeply here, the branch lies elsewhere, and the `misplaced` neighbours move to
-        // it as well, in order. Moves lose nothing of what others write in them.
+        // If the sequence is nested too deeply at the index, the branch lies elsewhere, with the `misplaced` neighbours
+        // on its wrong side. They move to the branch as well, in order: those before the index, then the item, and then
+        // the others. A move loses nothing of what others write in an item.
         let count_before = index - misplaced.start;
         let neighbours: Vec<Name> =
             list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).collect();
         let (before, after) = neighbours.split_at(count_before.min(neighbours.len()));
-        let others = |name: &&Name| Some(*name) != known.as_ref();
-        before.iter().filter(others).for_each(|name| self.move_into(&branch, name));
+        let is_other = |name: &&Name| Some(*name) != to_move.as_ref();
+        before.iter().filter(is_other).for_each(|name| self.move_into(&branch, name));
 
-        let name = match &known {
+        let name = match &to_move {
             Some(name) => {
                 self.move_into(&branch, name);
                 name.clone()
@@ -135,7 +136,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
             None => self.insert_into(&branch, rule),
         };
 
-        after.iter().filter(others).for_each(|name| self.move_into(&branch, name));
+        after.iter().filter(is_other).for_each(|name| self.move_into(&branch, name));
         name
     }
 
@@ -174,6 +175,8 @@ impl<M: Removable> Edit<'_, Items<M>> {
     /// not seen them. Each edit of the list cleans them up.
     pub(super) fn retire_lone_moves(&mut self) {
         self.sweep(Items::add_remains);
+
+        // The sweep has removed what is left of whole items. Of other items, only moves can be left.
         for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
             // If the insertion has not arrived, the item is still to come.
             if self.has_seen(id) {

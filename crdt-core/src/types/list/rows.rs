@@ -36,7 +36,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let first = fill.dots.first();
         let rule = rule_of(rows.tag());
 
-        // The caller falls back to single inserts, which can change the branch or move neighbours.
+        // Decline if neighbours would have to move because the sequence is nested too deeply there, if the branch would
+        // not make the items whole, or if it cannot take all their dots. The caller falls back to single inserts, which
+        // can change the branch or move neighbours.
         let (branch, misplaced) = self.branch_for(index, first, rule);
         let has_rule = !rule.is_whole() || Rule::of(&branch) == rule;
         let lacks_room = || rows.count() > 1 && !Sequence::has_room(&branch, fill.dots.last());
@@ -59,6 +61,7 @@ impl<M: Removable> Items<M> {
         first: Option<&ItemEntry<M::Entry>>,
         visit: Visit<'_, M>,
     ) -> Option<()> {
+        // A new branch carries the rule of the rows. Each item begins with a null, which is skipped.
         let branch = first.map_or_else(|| rule_of(row.tag()).branch(row.next_dot()), |first| first.item.branch.clone());
         self.add_items(branch, row, &mut |row| row.has_more() && row.skip_null(), visit)
     }
@@ -79,6 +82,7 @@ impl<M: Removable> Items<M> {
         next_item: NextItem<'_>,
         visit: Visit<'_, M>,
     ) -> Option<()> {
+        // A list that has never had items is built in one go, if the branch hangs right at the root.
         if self.sequence.is_none() && branch.depth() == 1 {
             return self.add_first_items(branch, row, next_item, visit);
         }
@@ -109,6 +113,8 @@ impl<M: Removable> Items<M> {
         let mut elements = NewElements::default();
         let mut done = Some(());
         while done.is_some() && next_item(row) {
+            // The number of an item in the branch follows from its dot. Each item stands where it is inserted, so none
+            // has to be settled.
             done = branch.index_of(row.next_dot()).and_then(|index| {
                 let place = elements.push(index);
                 let slot =
@@ -130,7 +136,8 @@ impl<M: Removable> Items<M> {
         item.is_inserted = true;
         visit(row.take_dots(1), (slot, ItemPlace::Inserted));
 
-        // New data has no moves, so all of it is content.
+        // `content` counts the entries of the data that are no moves, as those keep an item there. New data has no
+        // moves, so each dot that it takes counts.
         let before = row.next_counter();
         row.enter_item();
         let done = item.data.add_row(row, None, &mut |dots, place| visit(dots, (slot, ItemPlace::Data(place))));

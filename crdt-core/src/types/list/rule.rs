@@ -108,9 +108,10 @@ impl<M: Removable> Items<M> {
     /// Answers a query about an entry that keeps a whole item there: adds the dots that come into view, or go out of
     /// it, together with that item. Other queries are left as they are.
     pub(super) fn add_dependents(&self, item: &Name, query: &mut Query) {
-        // The keepers are the insertion and its copies. Nothing changes for a reader while one of them stays.
-        let keepers = self.find(item).map(|slot| self.items.at(slot).1);
-        let keepers = keepers
+        // The keepers are the insertion and its copies. Nothing changes for a reader while one of them stays, which is
+        // certain if there are more than `going`, the most entries that the caller removes.
+        let stored = self.find(item).map(|slot| self.items.at(slot).1);
+        let keepers = stored
             .map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
 
         // `Reveal` asks for a change report, `Near` for the entries that may have been hidden, and `Removal` for an

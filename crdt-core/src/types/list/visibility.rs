@@ -53,15 +53,19 @@ impl<M: Removable> Items<M> {
     ) -> bool {
         let rule = Rule::of(&item.branch);
         let is_there = Self::has(list, item);
+
+        // `Rule::Value` marks the values under a key of a whole map.
         if let Some(list) = list.filter(|_| rule == Rule::Value) {
             list.judge_value(item, visibility);
         }
 
-        // A move does not keep even a plain item there. The items of a packed array of JSON are there without any
-        // entry.
+        // If the item is gone, that hides all entries of a whole item, but of a plain one only the moves.
+        // `Detail::Around` does not ask about the move itself. The items of a packed array of JSON are there without
+        // any entry, so they never count as gone.
         let is_move = matches!(what, What::Moved(_)) && visibility.detail > Detail::Around;
         if !is_there && (rule.is_whole() || is_move) && packed_index(item.id()).is_none() {
             visibility.hidden = Some(Hidden::Removed);
+            // If the caller has not seen this dot, the item is not removed but still to come.
             visibility.origin = Some(item.id());
         }
 
@@ -77,8 +81,9 @@ impl<M: Removable> Items<M> {
     fn judge_value(&self, item: &Name, visibility: &mut Visibility) {
         let Some(shown) = self.winner().filter(|shown| self.find(item) != Some(*shown)) else { return };
 
-        // An undo brings back all values of a key. So if the entry's own writer has inserted or copied the shown value,
-        // that dot is named as the winner, and the entry is no conflict.
+        // The keepers of the shown value are its insertion and the copies of that. One of them is named as the winner,
+        // preferably one by the writer of the queried entry. An undo brings back all values of a key, and a value that
+        // loses against its own writer is no conflict.
         let writer = visibility.dot.replica();
         self.visit_keepers(shown, &mut |insertion, _| {
             if visibility.winner.is_none_or(|known| known.replica() != writer) {
@@ -86,6 +91,7 @@ impl<M: Removable> Items<M> {
             }
         });
 
+        // On request, list all entries that show in place of the queried one.
         if visibility.detail == Detail::All {
             self.visit_item(shown, &mut |dots, _| _ = visibility.blockers.insert_dots(dots));
         }
@@ -94,10 +100,12 @@ impl<M: Removable> Items<M> {
     /// Marks the queried move of an item to `target` as overruled if another move is in force, and notes the index that
     /// each gives.
     fn judge_move(&self, item: &Name, target: &Branch, visibility: &mut Visibility) {
+        // The moves of an item are sorted so that the one in force comes last.
         let Some(winner) = self.moves_of(item).pop().filter(|winner| *winner != visibility.dot) else { return };
         let Some(shown_index) = self.position(item.id()) else { return };
 
-        // The item would leave its present place, so it does not count among those before the target.
+        // Compute the index that the lost move would give. The item would leave its present place, so it does not count
+        // among those before the target.
         let gap = self.resolve(&Anchor::before(&Name::new(target, visibility.dot)));
         let lost_index = gap - usize::from(shown_index < gap);
         visibility.overrule(winner);

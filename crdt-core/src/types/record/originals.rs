@@ -211,7 +211,8 @@ impl Document {
                 let NodeEntry::Record(in_field) = &entry else { continue };
                 let path = path_of(in_field);
 
-                // Pair each key in the entry with its step in the path. The null key of an item has no step.
+                // Pair each key in the entry with its step in the path, as a stored spelling is looked up by the path
+                // up to that step. The null key of an item has no step.
                 let mut keys = (0..path.len()).filter(|at| matches!(path[*at], Step::Key(_)));
                 entry.visit_keys(&mut |key| {
                     let at = if *key == Value::Null { None } else { keys.next() };
@@ -333,6 +334,8 @@ fn sort_out(
 
             let mut part = Node::empty(kind, 0);
             part.graft_from(dots, node, &place);
+
+            // Encodes the run, and offers it with exact types or with conversion. If it fits, it is in the typed field.
             let mut fits = |typing| {
                 let read = |from: &mut Decoder<'_>| {
                     from.typing = typing;
@@ -342,6 +345,7 @@ fn sort_out(
             };
 
             if !fits(Typing::Exact) {
+                // A run that does not fit exactly gets an original for each dot, which counts against the limit too.
                 let is_unfit = !fits(Typing::Converting);
                 from.charge_copies(
                     weight.saturating_add(size_of::<Original>()),
@@ -349,8 +353,9 @@ fn sort_out(
                 )?;
                 for dot in dots.iter() {
                     let entry = node.entry(dot, &place);
-                    // Walk the path and the field's types together, to find the keys that show in another spelling. The
-                    // first step is the field itself.
+                    // Walk the path and the shape, which describes the types in the field, together. Collect each key
+                    // that the Rust type spells differently, with its index in the path. The first step is the field
+                    // itself.
                     let path = path_of(&(field.into(), entry.clone()));
                     let mut around = Some(shape);
                     let shown = |(index, step): (usize, &Step)| {

@@ -13,6 +13,7 @@ use crate::{Dot, Edit, Timestamp, Value};
 pub(crate) fn swap<K: Name>(nodes: &mut Nodes<K>, (slot, place): &(u32, NodePlace), dot: Dot, write: Write) -> Write {
     match (nodes.node_in_slot(*slot), place) {
         (Node::LwwRegister(register), NodePlace::LwwRegister(slot)) => register.swap(*slot, dot, write),
+        // A write is a time and a value. This register keeps no time, so the given one is returned.
         (Node::MvRegister(register), NodePlace::MvRegister(slot)) => (write.0, register.swap(*slot, dot, write.1)),
         (Node::Record(fields), NodePlace::Record(place)) => swap(fields, place, dot, write),
         (Node::OrMap(map), NodePlace::OrMap(place)) => swap(map, place, dot, write),

@@ -93,6 +93,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Merged<T> {
     /// Other values stay, or an older version of the type would erase the data of a newer one.
     fn replaceable(&self) -> Vec<Dot> {
         let siblings = self.register.siblings();
+        // Read the value as `T` and encode it again. A field that `T` does not know is missing then.
         let is_read_whole = |stored: &Value| {
             decode::<T>(stored).is_some_and(|read| field_paths(stored).is_subset(&field_paths(&encode(&read))))
         };

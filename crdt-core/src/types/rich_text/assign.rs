@@ -76,7 +76,7 @@ impl Edit<'_, RichText> {
         let now = Parser::STORED.blocks(&stored).map_err(|_| EditError::TooLarge)?;
 
         // A table whose embed is gone reads as an extra block behind the lines of the main text. Each gets a real line
-        // and embed first, so that the stored blocks and the lines correspond.
+        // and an embed, the character U+FFFC, so that the stored blocks and the lines correspond.
         let mut main = self.main();
         let passage = main.view().passage(..);
         let lines = passage.blocks.iter().zip(passage.text.split('\n'));
@@ -87,7 +87,8 @@ impl Edit<'_, RichText> {
             stray.embed.iter().for_each(|(key, value)| main.set_embed(end + 1, key, value.clone()));
         }
 
-        // Others may have filled a text that was empty in the base. The data then follows their blocks, and joins none of them.
+        // Others may have filled a text that was empty in the base. The data is then appended to their blocks, and
+        // joins none of them. For that, the stored blocks stand in for the base.
         let has_content = |blocks: &[Block]| blocks.iter().any(|block| !block.content.is_empty());
         if base.len() == 1 && !has_content(base) && has_content(&now) && has_content(next) {
             main.assign([&now, &now, &[&now, next].concat()]);
@@ -95,6 +96,7 @@ impl Edit<'_, RichText> {
             main.assign([&now, base, next]);
         }
 
+        // If the data is one empty block, the flow should count as empty, and a leftover `\n` would prevent that.
         if is_blank(next) {
             main.restore_first_line();
         }
@@ -103,7 +105,8 @@ impl Edit<'_, RichText> {
 
     /// Assigns the rows of the table `id`: first its tracks, and then the attributes, spans and blocks of their cells.
     fn assign_table(&mut self, id: &str, sides @ [now, base, next]: Sides<'_, Row>) {
-        // A table has a limit of cells. So columns are removed before rows are added, but added after rows are removed.
+        // A table has a limit of cells, which it must not exceed in between. So if it loses columns, they are assigned
+        // before the rows, and otherwise after them.
         let narrows = base.first().is_some_and(|row| row.cells.len() > next[0].cells.len());
         let narrowed = narrows.then(|| self.assign_tracks(id, Axis::Columns, sides));
         let rows = self.assign_tracks(id, Axis::Rows, sides);
@@ -113,6 +116,8 @@ impl Edit<'_, RichText> {
         let empty = Cell::default();
         for (y, row) in rows.iter().enumerate() {
             let Some(row) = row else { continue };
+
+            // The attributes of a row lie in a flow whose column id is empty.
             let base_attrs = row.from.map_or(&empty.attrs, |from| &base[from.base].attrs);
             changes(base_attrs, &next[y].attrs)
                 .for_each(|(key, value)| self.flow(FlowId::of(id, &row.id, "")).set_attribute(key, value));
@@ -120,7 +125,8 @@ impl Edit<'_, RichText> {
             for (x, column) in columns.iter().enumerate() {
                 let Some(column) = column else { continue };
 
-                // A cell that is new, or that a merged cell covers, counts as empty.
+                // Find the cell on each side: `stored` now, `seen` in the base and `wanted` in the data. A cell that is
+                // new, or that a merged cell covers, counts as empty.
                 let from = row.from.zip(column.from);
                 let stored = from.and_then(|(y, x)| now[y.stored].cells[x.stored].as_ref()).unwrap_or(&empty);
                 let seen = from.and_then(|(y, x)| base[y.base].cells[x.base].as_ref()).unwrap_or(&empty);
@@ -158,6 +164,8 @@ impl Edit<'_, RichText> {
     /// Removes and inserts the rows or the columns of the table `id`. Returns each track of the data, or `None` for one
     /// that others have removed.
     fn assign_tracks(&mut self, id: &str, axis: Axis, sides: Sides<'_, Row>) -> Vec<Option<Track>> {
+        // `present` has the stored index of each track of the base, and `kept` the index in the base of each track of
+        // the data.
         let [now, base, next] = sides.map(|rows| tracks_of(rows, axis));
         let present = kept_tracks(&now, &base);
         let kept = kept_tracks(&base, &next);
@@ -165,7 +173,9 @@ impl Edit<'_, RichText> {
 
         // Neighbours are removed together, and from the end, so that the other indexes stay valid.
         let staying = BTreeSet::from_iter(kept.iter().flatten());
-        let gone = Vec::from_iter((0..base.len()).filter(|was| !staying.contains(was)).filter_map(|was| present[was]));
+        let gone = Vec::from_iter(
+            (0..base.len()).filter(|in_base| !staying.contains(in_base)).filter_map(|in_base| present[in_base]),
+        );
         for run in gone.chunk_by(|one, other| one + 1 == *other).rev() {
             self.remove_tracks(id, axis, run[0]..run[0] + run.len());
         }
@@ -173,13 +183,15 @@ impl Edit<'_, RichText> {
         // Each chunk is one track that stays, or a run of new ones, which go behind the previous track.
         let mut tracks = Vec::<Option<Track>>::new();
         for run in kept.chunk_by(|one, other| one.or(*other).is_none()) {
-            if let Some(was) = run[0] {
+            if let Some(in_base) = run[0] {
                 let track = |stored: usize| {
-                    Some(Track { id: ids.get(stored)?.clone(), from: Some(Origin { stored, base: was }) })
+                    Some(Track { id: ids.get(stored)?.clone(), from: Some(Origin { stored, base: in_base }) })
                 };
-                tracks.push(present[was].and_then(track));
+                tracks.push(present[in_base].and_then(track));
                 continue;
             }
+
+            // The ids of tracks sort in their order in the table, so a search finds the index behind the previous one.
             let before = tracks.iter().flatten().next_back().map(|track| &track.id);
             let at = self.table(id).tracks(axis).partition_point(|track| Some(track) <= before);
             self.insert_tracks(id, axis, at, run.len());
@@ -206,15 +218,18 @@ fn tracks_of(rows: &[Row], axis: Axis) -> Vec<Snapshot> {
 /// cannot move, so only matches that keep their order count. Between those, old tracks are reused before new ones are
 /// made.
 fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
+    // Match the tracks by their content, and keep the longest series of matches whose old indexes rise.
     let found = sources(old, new);
-    let mut kept = Vec::from_iter(found.iter().zip(rising(&found)).map(|(was, stays)| was.filter(|_| stays)));
+    let mut kept =
+        Vec::from_iter(found.iter().zip(rising(&found)).map(|(old_index, stays)| old_index.filter(|_| stays)));
     let taken = BTreeSet::from_iter(kept.iter().flatten().copied());
 
     // Give each unmatched track the old one after its predecessor's, unless that has a match of its own.
-    let mut free = 0;
-    for was in &mut kept {
-        *was = was.or(Some(free).filter(|free| *free < old.len() && !taken.contains(free)));
-        free = was.map_or(free, |was| was + 1);
+    let mut candidate = 0;
+    for old_index in &mut kept {
+        *old_index =
+            old_index.or(Some(candidate).filter(|candidate| *candidate < old.len() && !taken.contains(candidate)));
+        candidate = old_index.map_or(candidate, |old_index| old_index + 1);
     }
     kept
 }
@@ -228,27 +243,35 @@ impl FlowEdit<'_, '_> {
 
         let skipped = self.drop_gone_lines();
 
-        // Blocks at the start and the end that are equal on all three sides are left out of the diff.
-        let least = now.len().min(base.len()).min(next.len());
-        let is_shared = |[is, was, wanted]: [usize; 3]| {
-            base[was] == next[wanted]
-                && (now[is] == base[was] || plain_blocks(&now[is..=is]) == plain_blocks(&base[was..=was]))
+        // Blocks at the start and the end that are equal on all three sides are left out of the diff. A stored block
+        // may also be equal in its plain form alone, which lacks the ids of tables.
+        let shortest = now.len().min(base.len()).min(next.len());
+        let is_shared = |[in_now, in_base, in_next]: [usize; 3]| {
+            base[in_base] == next[in_next]
+                && (now[in_now] == base[in_base]
+                    || plain_blocks(&now[in_now..=in_now]) == plain_blocks(&base[in_base..=in_base]))
         };
-        let head = (0..least).take_while(|at| is_shared([*at; 3])).count();
+        let head = (0..shortest).take_while(|at| is_shared([*at; 3])).count();
 
-        // Nothing can be put before the start of the first block, so that takes part.
-        let tail = (1..=least - head.max(1)).take_while(|back| is_shared(sides.map(|side| side.len() - back))).count();
+        // Nothing can be put before the start of the first block, so that block never counts among the shared ones at
+        // the end.
+        let tail =
+            (1..=shortest - head.max(1)).take_while(|back| is_shared(sides.map(|side| side.len() - back))).count();
 
         let [now, base, next] = sides.map(|side| tokens(&side[head..side.len() - tail]));
         let mut present = linked(&now, &base);
         let mut kept = linked(&base, &next);
+
+        // The attributes that each block of the data shall have, by the index of its `\n` token.
         let mut blocks = block_attributes([&now, &base, &next], &present, &kept);
 
-        // No character starts the first line, so it can be neither inserted nor removed. Its tokens are linked on all
-        // sides.
+        // No character starts the first line, so it can be neither inserted nor removed. `link_first` therefore pairs
+        // the first tokens of two sides, whatever the diff says. That is not needed behind a gone first line, where the
+        // first block has a real `\n`, unless others have removed that block.
         if head == 0 && (skipped == 0 || present[0].is_none()) {
             if present[0].is_none() {
-                // Others have removed the first block of the base.
+                // Others have removed the first block of the base, so the stored first block takes its place. If the
+                // data has kept the removed block, the stored one keeps its own attributes.
                 link_first(&mut present);
                 blocks.extend((kept[0] == Some(0)).then(|| (0, now[0].attrs.clone())));
             }
@@ -257,7 +280,7 @@ impl FlowEdit<'_, '_> {
 
         let placed = self.write_text(skipped + head, [&now, &base, &next], [&present, &kept]);
 
-        // The keys of marks that are stored, but occur nowhere in the base, are unknown to the caller.
+        // `shown` are the keys of the stored marks, and `known` those in the base. The caller does not know the others.
         let [shown, known] = [sides[0], sides[1]].map(|blocks| {
             let inlines = blocks.iter().flat_map(|block| &block.content);
             BTreeSet::from_iter(inlines.flat_map(|inline| inline.marks.keys()).map(String::as_str))
@@ -275,6 +298,8 @@ impl FlowEdit<'_, '_> {
 
             let now = from.map_or(&NO_INLINE, |from| from.stored.inline);
             let base = from.map_or(&NO_INLINE, |from| from.base.inline);
+
+            // Assign a table that the caller has changed. An embed without a stored table gets a new id for it.
             if base.rows != next.inline.rows {
                 let id =
                     from.and_then(|from| from.stored.table()).map_or_else(|| self.name_table(end - 1), String::from);
@@ -315,28 +340,33 @@ impl FlowEdit<'_, '_> {
     }
 
     /// Deletes the characters that the data has dropped from the base, and inserts its new ones. The tokens begin with
-    /// the block on the line `head`. Returns the tokens of the data with their positions, without those that others
-    /// have deleted.
+    /// the block on the line `start_line`. Returns the tokens of the data with their positions, without those that
+    /// others have deleted.
     fn write_text<'a>(
         &mut self,
-        head: usize,
+        start_line: usize,
         [now, base, next]: Sides<'_, Token<'a>>,
         [present, kept]: [&Links; 2],
     ) -> Vec<Placed<'a>> {
-        // Positions in `behind` and `ends` are those before any edit. `added` and `removed` count the shift since.
-        let (mut behind, ends) = ends_of(self.view(), head, now);
+        // `ends` has the position behind each stored token, and `behind` is the end of what was handled last, where new
+        // text goes. Both are positions before any edit. `added` and `removed` count the shift since.
+        let (mut behind, ends) = ends_of(self.view(), start_line, now);
         let mut placed = Vec::new();
         let mut first_gone = 0;
         let mut first_new = 0;
         let mut added = 0;
         let mut removed = 0;
 
-        // Each step handles the gap before one token that the data has kept, and a last step the gap at the end.
-        let pairs = kept.iter().enumerate().filter_map(|(at, was)| Some(((*was)?, at)));
-        for (was, at) in pairs.chain([(base.len(), next.len())]) {
-            let gone = Vec::from_iter(present[first_gone..was].iter().flatten().map(|is| ends[*is]));
-            let mut ranges =
-                Vec::from_iter(gone.chunk_by(|one, other| one + 1 == *other).map(|run| run[0] - 1..run[run.len() - 1]));
+        // Each step handles the gap before one token that the data has kept, which has the index `in_base` in the base
+        // and `at` in the data. A last step handles the gap at the end. The gap begins at `first_gone` in the base, and
+        // at `first_new` in the data.
+        let pairs = kept.iter().enumerate().filter_map(|(at, in_base)| Some(((*in_base)?, at)));
+        for (in_base, at) in pairs.chain([(base.len(), next.len())]) {
+            // Find the dropped tokens that are still stored, and join neighbours into ranges to delete.
+            let gone_ends = Vec::from_iter(present[first_gone..in_base].iter().flatten().map(|in_now| ends[*in_now]));
+            let mut ranges = Vec::from_iter(
+                gone_ends.chunk_by(|one, other| one + 1 == *other).map(|run| run[0] - 1..run[run.len() - 1]),
+            );
             let mut new = &next[first_new..at];
             if ranges.is_empty() && !new.is_empty() {
                 ranges.push(behind..behind);
@@ -359,17 +389,18 @@ impl FlowEdit<'_, '_> {
                 behind = range.end;
             }
 
-            if let Some(&Some(is)) = present.get(was) {
-                behind = ends[is];
+            // Place the kept token itself, unless others have deleted it.
+            if let Some(&Some(in_now)) = present.get(in_base) {
+                behind = ends[in_now];
                 placed.push(Placed {
                     at,
                     end: behind + added - removed,
                     next: next[at],
-                    from: Some(Origin { stored: now[is], base: base[was] }),
+                    from: Some(Origin { stored: now[in_now], base: base[in_base] }),
                 });
             }
 
-            first_gone = was + 1;
+            first_gone = in_base + 1;
             first_new = at + 1;
         }
         placed
@@ -402,7 +433,8 @@ impl FlowEdit<'_, '_> {
         for (nth, Placed { end, next, from, .. }) in letters.enumerate() {
             let had = from.map(|from| &from.base.inline.marks).or(inherited.get(end)).unwrap_or(&NO_INLINE.marks);
             for (key, mut value) in changes(had, &next.inline.marks) {
-                // If the caller knows only part of a mark's value, a new letter gets the whole stored value.
+                // If the caller knows only part of the value of a mark, a new letter gets the whole stored value.
+                // Nothing is written if it has inherited such a value already.
                 let wanted = next.inline.marks.get(key).filter(|_| from.is_none());
                 if let Some(stored) = wanted.and_then(|wanted| completions.get(&(key, wanted))) {
                     if had.get(key).is_some_and(|inherited| stored.contains(inherited)) {
@@ -433,18 +465,21 @@ impl FlowEdit<'_, '_> {
     /// Like [`format`](Self::format) for each mark, but it reads their blocks only once. The marks must ascend, and
     /// those of one key must not overlap.
     fn format_all(&mut self, marks: &[NewMark<'_>]) {
-        let all = marks[0].range.start..marks.iter().map(|mark| mark.range.end).max().unwrap_or(0);
+        let covered = marks[0].range.start..marks.iter().map(|mark| mark.range.end).max().unwrap_or(0);
 
-        // A window has the stored marks of a range. Of the marks with one key, that of the highest rank shows.
-        let window = Window::new(self.view(), all, WHOLE);
-        let all = window.range.clone();
+        // A window has the stored marks of a range, which `WHOLE` widens to whole blocks. Of the marks with one key,
+        // that of the highest rank shows.
+        let window = Window::new(self.view(), covered, WHOLE);
+        let whole_blocks = window.range.clone();
 
         // For each key, the rank that beats all its marks here, or `None` if that overflows. Of the marks with one key,
         // the winner comes last, so its entry stays in the map.
         let ranks = window.marks.iter().map(|mark| (mark.held.style.key.clone(), mark.held.style.rank.checked_add(1)));
         let mut ranks = BTreeMap::from_iter(ranks);
 
-        // Marks that show already are not written again.
+        // Marks that show already are not written again. `shown` is sorted by key and then by position, and `next` is
+        // the first one with this key that ends behind the start of the range. A `\n` at either end of a range takes no
+        // mark, and is trimmed.
         let shown = window.shown_marks();
         let mut new = Vec::new();
         for NewMark { range, key, value } in marks {
@@ -457,18 +492,22 @@ impl FlowEdit<'_, '_> {
 
         let has_any = !new.is_empty();
         for (range, key, value) in new {
+            // Whether the mark covers text that is typed at its end follows from its key and value, as in the npm
+            // package.
             let expand = Expand::of_page(key, &value);
-            let next = ranks.entry(key.into()).or_insert(Some(0));
-            match *next {
+            let next_rank = ranks.entry(key.into()).or_insert(Some(0));
+
+            // If no higher rank is left, the general `mark` removes the marks that it cannot beat.
+            match *next_rank {
                 Some(rank) => self.put_ranked(range, key, value, expand, rank),
                 None => self.mark(range, key, value, expand),
             }
-            *next = next.and_then(|rank| rank.checked_add(1));
+            *next_rank = next_rank.and_then(|rank| rank.checked_add(1));
         }
 
         // Remove the old marks that the new ones hide.
         if has_any {
-            self.sweep(all);
+            self.sweep(whole_blocks);
         }
     }
 }
@@ -480,9 +519,10 @@ fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), 
     for token in placed {
         let Some(Origin { stored: now, base }) = token.from else { continue };
         for (key, known) in &base.inline.marks {
-            if let (Value::Record(some), Some(stored @ Value::Record(all))) = (known, now.inline.marks.get(key))
-                && some != all
-                && some.iter().all(|(name, value)| all.get(name) == Some(value))
+            if let (Value::Record(base_fields), Some(stored @ Value::Record(stored_fields))) =
+                (known, now.inline.marks.get(key))
+                && base_fields != stored_fields
+                && base_fields.iter().all(|(name, value)| stored_fields.get(name) == Some(value))
             {
                 completions.entry((key.as_str(), known)).or_default().insert(stored);
             }
@@ -495,14 +535,18 @@ fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), 
 /// `tokens`, which begin there. The embed of a table that does not show has no token, so it is skipped.
 fn ends_of(flow: &Flow, block: usize, tokens: &[Token<'_>]) -> (usize, Vec<usize>) {
     let passage = flow.passage(..);
+    // The id of each table, by the position behind its embed.
     let tables = passage.embeds.iter().filter_map(|(at, embed)| match embed.get(TABLE) {
         Some(Value::Text(id)) => Some((at + 1, id.as_str())),
         _ => None,
     });
     let tables = BTreeMap::from_iter(tables);
     let start = passage.blocks.get(block).map_or(passage.range.end + 1, |block| block.0);
-    let mut ends = start..;
-    let ends =
-        tokens.iter().filter_map(|token| ends.find(|end| tables.get(end).is_none_or(|id| token.table() == Some(id))));
+
+    // Each token takes the next position, but passes over the embed of any table that is not its own.
+    let mut positions = start..;
+    let ends = tokens
+        .iter()
+        .filter_map(|token| positions.find(|end| tables.get(end).is_none_or(|id| token.table() == Some(id))));
     (start.saturating_sub(1), ends.collect())
 }

@@ -177,16 +177,19 @@ fn check_grid(rows: &[Row]) -> Checked<()> {
     }
 
     // For each column, the first row that no cell covers yet.
-    let mut free = vec![0; width];
+    let mut first_free_rows = vec![0; width];
     for (row, Row { cells, .. }) in rows.iter().enumerate() {
         for (column, cell) in cells.iter().enumerate() {
+            // A cell that is `None` has no height, and checks only its own column.
             let [down, across] = cell.as_ref().map_or([0, 1], |cell| cell.span);
-            match free.get_mut(column..column + across) {
+            match first_free_rows.get_mut(column..column + across) {
                 // A missing cell must be covered by an earlier one.
                 Some([first]) if cell.is_none() && *first > row => {}
                 // Any other cell must find its whole span free, and then covers it.
-                Some(own) if down * across > 0 && row + down <= rows.len() && own.iter().all(|first| *first <= row) => {
-                    own.fill(row + down);
+                Some(spanned)
+                    if down * across > 0 && row + down <= rows.len() && spanned.iter().all(|first| *first <= row) =>
+                {
+                    spanned.fill(row + down);
                 }
                 _ => {
                     return Err(BadValue

@@ -128,17 +128,20 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
 /// out to each flow while it reads the styles. Fails if a flow turns out to be empty.
 pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>, DecodeError> {
     let flows = read_flows(count, from)?;
+
+    // `with` counts the flows that have a part. If none has it, its column is not in the bytes.
     let with = |part: u8| Some(flows.iter().filter(|(.., parts)| parts & part != 0).count()).filter(|count| *count > 0);
     let mut texts = with(TEXT).map_or(Ok(Vec::new()), |count| Text::decode_many(count, from))?.into_iter();
     let mut places = with(PLACES).map_or(Ok(Vec::new()), |count| columns::read(count, from))?.into_iter();
     let mut dots =
         with(STYLES).map_or(Ok(Vec::new()), |count| from.dots(count, ENTRIES_PER_BYTE, STYLE_BYTES_MIN))?.into_iter();
 
-    // The journal of each store is told of all dots, as its revision is computed from them.
+    // Each store has a revision, a hash by which readers notice that it has changed. `journal.count` mixes the decoded
+    // dots into that.
     let mut stores = Vec::new();
     stores.resize_with(count, || RichText::with_seed(from.seed()));
-    for (store, id, parts) in flows {
-        let store = &mut stores[store];
+    for (store_index, id, parts) in flows {
+        let store = &mut stores[store_index];
         let slot = store.enter(&id);
         if let Some(text) = (parts & TEXT != 0).then(|| texts.next()).flatten() {
             text.visit(&mut |dots, _| store.journal.count(dots));
@@ -146,9 +149,9 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
         }
 
         let places = (parts & PLACES != 0).then(|| places.next()).flatten();
-        let mut before = 0;
+        let mut previous_index = 0;
         for dot in (parts & STYLES != 0).then(|| dots.next()).flatten().unwrap_or_default() {
-            let (style, names) = read_style(places.as_ref(), &mut before, from)?;
+            let (style, names) = read_style(places.as_ref(), &mut previous_index, from)?;
             store.journal.count(dot.into());
             store.put_style(slot, dot, Arc::new(style), &names);
         }
@@ -167,6 +170,7 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
     for store in 0..count {
         let mut before = None::<FlowId>;
         for _ in 0..from.count(FLOW_BYTES_MIN)? {
+            // An id is the first `shared` bytes of the id before it, and then the `rest`.
             let shared = usize::try_from(from.varint()?).unwrap_or(usize::MAX);
             let rest = read_text(from)?;
             let id = before
@@ -190,6 +194,8 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
             flows.push((store, id.clone(), parts));
             before = Some(id);
         }
+
+        // There is no last id if the rich text has no flow. An empty one is never written.
         before.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
     }
     Ok(flows)

@@ -134,6 +134,7 @@ impl FlowEdit<'_, '_> {
     /// `None`.
     fn checked(&mut self, range: &impl RangeBounds<usize>) -> Option<Range<usize>> {
         let text = &self.view().text;
+        // In the build for browsers, this cursor always counts characters.
         let counts_utf16 = self.counts_utf16 && !cfg!(crdt_small);
         let len = if counts_utf16 { text.len_utf16() } else { text.len() };
         let (start, end) = bounds(range, len);
@@ -163,12 +164,16 @@ impl FlowEdit<'_, '_> {
             return self.replace_text(old, text);
         }
 
-        // The window covers the range and all text that will be copied. If blocks are split or joined, it grows to
-        // where marks would expand, and to whole blocks if the edit leaves stale markers of originals.
+        // `moved` maps a position behind the range to where it is after the edit. `copied` is the text that the insert
+        // will replace by a copy, and is mostly empty.
         let len = text.chars().count();
         let moved = |at: usize| at + len - old.len();
         let copied = self.text().copied_by(old.start, len);
         let end = copied.end.max(old.end);
+
+        // The window covers the range and the copied text, with one character of margin. If a `\n` comes or goes, the
+        // margin grows by the `overhang`, which is how far marks would expand without it. If the edit leaves stale
+        // markers, which point a block to originals that it no longer needs, the window takes in whole blocks.
         let mut before = Window::new(self.view(), copied.start..end, 1);
         let splits = text.contains('\n');
         let stale_markers = before.stale_markers(&old);
@@ -180,6 +185,8 @@ impl FlowEdit<'_, '_> {
         let wanted = wanted_strokes(&before, &old, text);
 
         // Tables in the range go with their embeds. Attributes of copied characters are carried over to the copies.
+        // `behind` is the position behind the character of an attribute, and `carried` gets the new position of that
+        // character.
         let mut tables = Vec::<String>::new();
         let mut carried = Vec::new();
         for &(behind, held) in &before.attributes {
@@ -190,6 +197,8 @@ impl FlowEdit<'_, '_> {
             }
         }
 
+        // Read all else that is needed before the text changes. `affected` is where the edit may hide styles. `loose`
+        // are attributes whose character is gone, and `breaks` the `\n` in the range.
         let start = before.blocks.start;
         let affected = before.affected_by(&old);
         let has_embeds = before.attributes.last().is_some_and(|(behind, _)| *behind > start);
@@ -207,6 +216,8 @@ impl FlowEdit<'_, '_> {
         }
 
         carried.into_iter().for_each(|(at, style)| self.put(style, &[at]));
+
+        // Write each wanted mark that does not show, and hide each unwanted one with a null.
         let corrections = Window::new(self.view(), copied.start..moved(end), margin).corrections(&wanted);
         for Correction { range, style, is_wanted } in corrections {
             let (value, expand) =
@@ -228,10 +239,14 @@ impl FlowEdit<'_, '_> {
     /// Writes a mark unless the range shows that value already, and sweeps the marks that it hides.
     fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
         let window = Window::new(self.view(), range.clone(), 1);
+
+        // A `\n` at either end takes no mark. If the range shows the value already, it does so through the first mark
+        // with this key that ends behind its start.
         let range = window.trimmed(range);
         let marks = window.shown_marks();
         let next = marks.iter().find(|mark| mark.key == key && range.start < mark.range.end);
         if !is_shown(next, &range, key, &value) && !range.is_empty() {
+            // A mark that showed only within the range is hidden now, so the sweep has to cover all of that mark.
             let affected = window.affected_by(&range);
             self.put_mark(range, key, value, expand);
             self.sweep(affected);
@@ -244,8 +259,8 @@ impl FlowEdit<'_, '_> {
         let rivals: Vec<_> = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).collect();
         let rank = rank_above(&rivals);
 
-        // A peer may claim the highest rank, which cannot be beaten. Such rivals are retired, or they would freeze the
-        // text.
+        // A peer may claim the highest rank, which `rank` can only equal. Such rivals are retired, or they could win
+        // against every later mark there.
         let unbeaten: Vec<_> = rivals.iter().filter(|held| held.style.rank == rank).map(|held| held.dot).collect();
         self.put_ranked(range, key, value, expand, rank);
         self.retire(unbeaten);
@@ -284,15 +299,17 @@ impl FlowEdit<'_, '_> {
             return;
         }
 
-        // An epoch counts the blocks that a line has held. Rivals of an earlier one belong to another block and stay,
-        // so a null has to be stored to hide them. An original stays too if another line shows it as well.
+        // An epoch counts the blocks that a line has held. Only the rivals of the latest epoch are retired. Those of an
+        // earlier one belong to another block and stay, so a null has to be stored to hide them. An original is retired
+        // too, unless a second line has a copy that shows it.
         let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
         let mut old: Vec<_> = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).collect();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
         originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
 
-        // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a change is
-        // also written at that *home* line, and the copy here stays a copy.
+        // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a user's
+        // change in an editor is also written at that *home* line: at the removed `\n` if the original is tied to a
+        // character, and otherwise at the first line, if the block is the only copy from there.
         let home = match originals.first().filter(|held| held.first().is_some()) {
             _ if how != Some(Rewrite::Changed) => None,
             Some(held) => Some(Home { names: flow.names(held), shape: Shape::Element, rank_min: 0 }),
@@ -303,6 +320,8 @@ impl FlowEdit<'_, '_> {
             }),
         };
         let above_originals = rank_above(&originals);
+
+        // With a home, the write here keeps the rank of the copy, so that readers go on showing the original.
         let rank = self.rank_for(if home.is_some() { Rewrite::Original } else { why }, &rivals, key);
         let (shape, at) = match behind {
             None => (Shape::Flow, 0),
@@ -348,18 +367,22 @@ impl FlowEdit<'_, '_> {
     pub(super) fn sweep(&mut self, range: Range<usize>) {
         let flow = self.view();
         let window = Window::new(flow, range.clone(), 0);
+        // First find the candidates, as if no style were waiting for its characters.
         let mut unseen = window.unseen(&|_| false);
         if unseen.is_empty() {
             return;
         }
 
-        // A style shows nowhere, too, while its characters have not arrived. Such a style is waiting, and must stay.
+        // A style shows nowhere, too, while its characters have not arrived. Such a style is waiting, and must stay. So
+        // list the dots of the first and the last character of each mark, and of each `loose` attribute, whose
+        // character is not there.
         let all = window.marks.iter().map(|mark| mark.held).chain(window.loose.iter().copied());
         let ends: Vec<_> = all
             .through(|held| held.places[..2].iter().flatten().map(|end| (held.dot, flow.order().dot(*end))))
             .collect();
         let mut waiting = DotSet::new();
         for (style, end) in ends {
+            // The characters of this replica have all arrived, but those of this very edit do not count as seen yet.
             if end.replica() != self.edit.replica() && !self.edit.has_seen(end) {
                 waiting.insert(style);
             }
@@ -385,11 +408,15 @@ fn wanted_strokes(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<St
     let len = text.chars().count();
     let first_line = text.chars().take_while(|character| *character != '\n').count();
     let is_letter = |at: &usize| window.range.contains(at) && window.breaks.binary_search(at).is_err();
+
+    // The positions of the neighbours in the old text, unless they are a `\n` or lie outside the window.
     let before = at.checked_sub(1).filter(is_letter);
     let after = Some(at).filter(is_letter);
     let mut wanted = Vec::new();
-    for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
-        let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));
+
+    // Handle the strokes of each key. `left` and `right` are its marks on the two neighbours.
+    for of_key in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
+        let [left, right] = [before, after].map(|at| style_at(of_key, &of_key[0].1.key, at?));
         let expands = |style: &&Arc<Style>| style.shape.expand() == Expand::After;
 
         // A replacement takes the mark of its first letter. An insertion takes that of the letter before it, if that
@@ -399,10 +426,12 @@ fn wanted_strokes(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<St
             (Some(_), _) => left.filter(|left| expands(left) || right.is_some_and(|right| right.value == left.value)),
             (None, _) => right.filter(expands),
         };
+
+        // Add the parts of the strokes before the edit, the mark of the new text, and the shifted parts behind it.
         let moved = |from: usize| from.max(old.end) - old.len() + len;
-        wanted.extend(strokes.iter().map(|(range, style)| (range.start..range.end.min(at), style.clone())));
+        wanted.extend(of_key.iter().map(|(range, style)| (range.start..range.end.min(at), style.clone())));
         wanted.extend(typed.map(|style| (at..at + first_line, style.clone())));
-        wanted.extend(strokes.iter().map(|(range, style)| (moved(range.start)..moved(range.end), style.clone())));
+        wanted.extend(of_key.iter().map(|(range, style)| (moved(range.start)..moved(range.end), style.clone())));
     }
 
     wanted.retain(|(range, _)| !range.is_empty());

@@ -103,6 +103,8 @@ impl<'a> Window<'a> {
     /// Finds the originals that show in place of the copied attributes of each block in the window, and records them in
     /// `originals`. They no longer count as loose then, so no sweep removes them.
     pub(super) fn find_originals(&mut self, flow: &'a Flow) {
+        // The attributes are sorted by the position behind their character, so each chunk has those of one block or
+        // embed.
         for block in self.attributes.chunk_by(|one, other| one.0 == other.0) {
             if block.len() > ATTRIBUTES_MAX || !block.iter().any(|(_, held)| is_copy(held.style.rank)) {
                 continue;
@@ -115,17 +117,19 @@ impl<'a> Window<'a> {
             let own = block.iter().map(|(_, held)| *held).collect::<Vec<_>>();
             let range = start..=self.end_of_block(start);
             let markers = self.loose.iter().filter(|held| held.style.key.is_empty()).filter_map(|held| held.first());
-            let markers = markers.filter(|place| range.contains(&order.index_of(*place)));
-            let place = markers.max_by(|one, other| compare(order, Some(*one), Some(*other)));
-            let sources = if place.is_some() { self.loose.clone() } else { flow.styles_of(Shape::FirstBlock) };
+            let markers = markers.filter(|marker_place| range.contains(&order.index_of(*marker_place)));
+            let marker_place = markers.max_by(|one, other| compare(order, Some(*one), Some(*other)));
+            let sources = if marker_place.is_some() { self.loose.clone() } else { flow.styles_of(Shape::FirstBlock) };
 
-            // An original counts only while the winner on the block is still its copy. The marker itself always does.
-            for held in sources.iter().filter(|held| held.first() == place).take(ATTRIBUTES_MAX) {
+            // An original counts only while the winner on the block is still a copy, and not a later change. The marker
+            // itself always counts. A style of the first line must also have been written for this block, and not for
+            // the one that holds that line now.
+            for held in sources.iter().filter(|held| held.first() == marker_place).take(ATTRIBUTES_MAX) {
                 let name = held.style.name();
-                let copy = top_rank(&own, name).unwrap_or(0);
-                let is_original = match place {
-                    Some(_) => name.is_empty() || is_copy(copy),
-                    None => is_moved(&held.style, copy, &sources),
+                let winning_rank = top_rank(&own, name).unwrap_or(0);
+                let is_original = match marker_place {
+                    Some(_) => name.is_empty() || is_copy(winning_rank),
+                    None => is_moved(&held.style, winning_rank, &sources),
                 };
                 self.originals.extend(is_original.then_some((start, *held)));
             }
@@ -138,6 +142,7 @@ impl<'a> Window<'a> {
     /// Returns the dots of the markers that no block needs once a range is removed. They have to go, or another block
     /// would take their originals for its own.
     pub(super) fn stale_markers(&self, removed: &Range<usize>) -> Vec<Dot> {
+        // Those are the markers of the blocks whose `\n` is removed, and the loose ones that no block uses now.
         let freed = self.originals.iter().filter(|(at, _)| removed.start < *at && *at <= removed.end);
         let all = freed.map(|(_, held)| held).chain(&self.loose);
         all.filter(|held| held.style.key.is_empty()).map(|held| held.dot).collect()
@@ -179,19 +184,21 @@ impl Flow {
     /// of the other.
     pub(super) fn is_relied_on(&self, index: usize, writer: ReplicaId) -> bool {
         // A line that the first block has moved to has a copy of `GONE`, whose rank tells which first block that was.
-        let epoch_at = |behind: usize| {
+        let copy_rank_at = |behind: usize| {
             let window = Window::new(self, behind..behind, 0);
-            let mut own = window.attributes_at(behind);
-            own.find(|held| held.style.is_from_first() && held.style.key == GONE).map(|held| held.style.rank)
+            let mut attributes = window.attributes_at(behind);
+            attributes.find(|held| held.style.is_from_first() && held.style.key == GONE).map(|held| held.style.rank)
         };
-        let own = epoch_at(index + 1);
+        let own_rank = copy_rank_at(index + 1);
 
-        // Go back to the nearest character of another writer. Nothing is searched if the line has no such copy.
+        // Go back through the text, in runs by their first writers, to the nearest character of another writer. Nothing
+        // is searched if the line has no such copy.
         let mut behind = index;
-        for run in self.origin_runs(0..own.map_or(0, |_| index)).iter().rev() {
+        for run in self.origin_runs(0..own_rank.map_or(0, |_| index)).iter().rev() {
             if run.first().replica() != writer {
-                // The block can go back to a `\n` that a concurrent edit has given it.
-                return epoch_at(behind) != own;
+                // If that character is a `\n` with the same copy, a concurrent edit has moved the same first block
+                // there. The block can go back to that line, so this `\n` need not stay.
+                return copy_rank_at(behind) != own_rank;
             }
             behind -= run.len() as usize;
         }
@@ -202,6 +209,7 @@ impl Flow {
     /// from a later block, it sets `copies` to all such copies on the same line, so that the block leaves the line as a
     /// whole. For any other style, and if the block has to stay, it leaves `copies` as it is.
     pub(super) fn add_copies(&self, dot: Dot, style: &Style, names: &[Name], copies: &mut DotSet) {
+        // The lower half of a rank is `FROM_NEXT` in a copy from a later block.
         if style.rank % EPOCH != FROM_NEXT {
             return;
         }
@@ -209,7 +217,9 @@ impl Flow {
         let mut alike = DotSet::new();
         for held in self.styles_near(names) {
             if held.style.rank % EPOCH == FROM_NEXT && self.names(held) == names {
-                // The block stays if the undo has put back an earlier copy. And another writer may have added a first block, too.
+                // The block stays on the line in two cases. The same writer has another copy of this attribute there,
+                // as the undo has put an earlier one back. That must have the same rank, unless it is of `GONE`. Or
+                // another writer has a copy of `GONE` there, and so has added a first block, too.
                 let key = if held.dot.replica() == dot.replica() { &style.key } else { GONE };
                 if held.dot != dot && held.style.key == key && (key == GONE || held.style.rank == style.rank) {
                     return;

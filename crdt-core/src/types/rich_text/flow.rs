@@ -118,20 +118,25 @@ impl Flow {
     /// A block that was split off has older text, and is joined again.
     pub(super) fn add_used_blocks(&self, dots: DotRun, first: &Name, used: &mut DotSet) {
         let order = self.order();
-        let Some(slot) = order.find(&first.branch).filter(|_| first.id() == dots.first()) else { return };
-        for (index, _) in (first.index..).zip(order.text_of(dots, slot).chars()).filter(|(_, it)| *it == '\n') {
-            let place = Point { branch: slot, index };
+
+        // The name of a restored character has the dot of its original. Nothing is kept for such copies.
+        let Some(branch_slot) = order.find(&first.branch).filter(|_| first.id() == dots.first()) else { return };
+        for (index, _) in (first.index..).zip(order.text_of(dots, branch_slot).chars()).filter(|(_, it)| *it == '\n') {
+            let place = Point { branch: branch_slot, index };
             let start = order.index_of(place) + 1;
             let end = self.blocks_around(start..start).end;
             let is_foreign = |run: &DotRun| run.first().replica() != dots.first().replica();
             let is_relied_on = self.is_relied_on(start - 1, dots.first().replica());
 
-            // The first block has moved to this line and stays there, so the first line keeps its present attributes.
+            // The `\n` is relied on if its writer has moved the first block to this line, and others have written above
+            // it since. The block then stays here, so the first line keeps its present attributes.
             if is_relied_on {
                 self.styles_of(Shape::FirstBlock).iter().for_each(|held| _ = used.insert(held.dot));
             }
 
-            // The block is new, and not split off, if its last character descends from the `\n` in the sequence.
+            // Keep the `\n` and its attributes if others have written in the block and the block is new, or if it is
+            // relied on. A block is new, and not split off, if its last character descends from the `\n` in the
+            // sequence.
             if self.origin_runs(start..end).iter().any(is_foreign)
                 && order.point_at(end - 1).is_some_and(|last| order.hangs_on(last, place))
                 || is_relied_on
@@ -166,6 +171,10 @@ impl Flow {
     }
 
     /// Stores a style at the places with these names, indexes it, and returns its slot.
+    ///
+    /// A mark names its first character, its last one and, if it expands, maybe the next character, before which it
+    /// stops. An attribute names the `\n` or the embed that it belongs to, or no place if it is of the first block or
+    /// of the whole flow.
     pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
         // Each place holds its branch in the sequence, so that it can be compared even without a character there.
         let order = self.text.places_mut();
@@ -176,12 +185,16 @@ impl Flow {
             *place = Some(Point { branch, index: name.index });
         }
 
-        // The index finds a style by the furthest place that it can reach.
+        // The index finds a style by the furthest place that it names: the third if there is one and it is later, and
+        // else its last character. Marks and attributes have separate indexes, by class.
         let last = places[1].or(places[0]);
         let bound = if compare(order, last, places[2]).is_lt() { places[2] } else { last };
         let class = style.class();
         let slot = self.styles.insert(Held { dot, style, places, bound });
         self.index[class as usize].insert(&Styles { order, all: &self.styles }, slot);
+
+        // If the first block has moved to another line, its attributes are copied there, and readers see the originals
+        // on the first line. So a change of those has to find the copies, to report their blocks as changed.
         if self.styles.get(slot).style.is_from_first() {
             self.copies_of_first.insert(slot);
         }

@@ -37,8 +37,9 @@ impl BoundedCounter {
         let mut moves = Vec::new();
         let mut left = sum_of(&accounts);
         for (former, rights) in accounts {
-            // Clamp each move to what is left of the net balance, so that rights and debts that cancel out stay. If
-            // several clones moved those at once, they would grow with each move.
+            // `left` is the part of the net balance that has not moved yet. Each move is clamped to lie between 0 and
+            // that, so rights and debts that cancel out stay: of +5 and -3, only 2 move. If several clones of a store
+            // moved such amounts at once, they would grow with each move.
             let moved = rights.max(left.min(0)).min(left.max(0));
             left -= moved;
             let part = if moved > 0 { Part::Reclaimed(former) } else { Part::Granted(former) };

@@ -28,13 +28,14 @@ impl BoundedCounter {
     /// Turns a patch of the replica `me` into the row to write, and returns the dots of the rows that it replaces.
     /// Returns `None` if the patch raises no amount, so that nothing is to be written.
     pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<[Dot; 1]>> {
-        // Find the rows that now hold the greatest amount of each part in the patch.
+        // Find the rows that now hold the greatest amount of each part in the patch. If there is no such row, the
+        // counter of its dot is 0, which gives no dot.
         let mut grows = false;
         let mut holders = crate::DotSet::new();
         row.each_part(|part, amount| {
-            let (before, counter) = self.totals.greatest(me, part);
+            let (before, dot_counter) = self.totals.greatest(me, part);
             grows |= amount > before;
-            holders.extend(Dot::new(me, counter));
+            holders.extend(Dot::new(me, dot_counter));
         });
         if !grows {
             return None;
@@ -46,7 +47,8 @@ impl BoundedCounter {
             return Some(self.totals.dots_of(me));
         }
 
-        // Otherwise an old row may go only if the patch has each of its transfers, which would else be lost.
+        // Otherwise an old row may go only if the patch has an amount for each of its transfers. Any other transfer
+        // would be lost with that row.
         let is_covered = |old: &Rights| old.transfers().all(|(part, _)| row.amount(part) > 0);
         Some(holders.to_dots().into_iter().filter(|dot| self.totals.at(*dot).is_some_and(is_covered)).collect())
     }
@@ -56,27 +58,30 @@ impl BoundedCounter {
     /// those with them.
     pub(super) fn reissue(row: &mut Rights, before: Option<&Self>, after: Option<&Self>, undoing: &mut Undoing) {
         let before = before.map(|counter| -> &Totals<_> { &counter.totals });
+        // Subtract the amounts that stay with the old id. There is no dot if the query is another one, or if the row
+        // belongs to another replica.
         let Some(dot) = Totals::reissue(row, before, undoing) else { return };
-        let writer = dot.replica();
-        let mut all = row.clone();
+        let old_id = dot.replica();
+        let mut all_moved = row.clone();
         if let Some(Self { totals }) = after {
-            // The rights that all rows have used together are reclaimed once, in the newest row.
-            if totals.greatest(writer, Part::Up).1 != dot.counter() {
+            // The rights that all rows have used together are reclaimed once, in the newest row. Every row repeats the
+            // minted amount, `Part::Up`, so `greatest` gives the counter of the newest one for it.
+            if totals.greatest(old_id, Part::Up).1 != dot.counter() {
                 return;
             }
-            all = totals.of(writer);
-            Totals::reissue(&mut all, before, undoing);
+            all_moved = totals.of(old_id);
+            Totals::reissue(&mut all_moved, before, undoing);
         }
 
         // Sums what was spent or given away, less what was minted or reclaimed.
         let mut lacking = 0;
-        all.each_part(|part, amount| {
+        all_moved.each_part(|part, amount| {
             lacking += i128::from(amount) * if matches!(part, Part::Down | Part::Granted(_)) { 1 } else { -1 };
         });
 
         // The edits have used rights of the old id. Whoever reclaims the rest of them later must not get these.
         if lacking > 0 {
-            row.raise(Part::Reclaimed(writer), u64::try_from(lacking).unwrap_or(u64::MAX));
+            row.raise(Part::Reclaimed(old_id), u64::try_from(lacking).unwrap_or(u64::MAX));
         }
     }
 }

@@ -139,14 +139,15 @@ impl<V: Removable> Dated<V> {
             return self.value.visit(&mut |dots, place| visit(dots, 0, place));
         }
 
-        // Lists the last dot of each run of each part. In sorted order, the first end at or after a dot names that
-        // dot's part.
+        // List the last dot of each run of each part, with the index of that part. In sorted order, the first end at or
+        // after a dot names the part of that dot.
         let mut ends = Vec::new();
         for (at, part) in self.parts.iter().enumerate() {
             ends.extend(part.dots.runs().map(|(replica, _, last)| (Dot::known(replica, last), at)));
         }
-
         ends.order_by_key(|(last, _)| *last);
+
+        // A run of the value may span several parts, so cut it at each end that lies within it.
         self.value.visit(&mut |dots, place| {
             let mut first = dots.first();
             for (end, at) in &ends[ends.partition_point(|(end, _)| *end < first)..] {
@@ -198,6 +199,8 @@ impl<V: Removable> Dated<V> {
             are_distinct &= seen.is_disjoint(&DotSet::from_iter([dots]));
             seen.insert_dots(dots);
             self.add_to_part(dots, deadline_ms);
+
+            // A store must never get two entries under one dot, so copying stops at the first duplicate.
             if !is_first && are_distinct {
                 self.value.graft_from(dots, &part, &place);
             }

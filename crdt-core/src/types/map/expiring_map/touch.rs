@@ -18,6 +18,7 @@ pub(super) fn key_for(deadline_ms: u64) -> u64 {
 
 /// Returns the deadline, if this is the key of a touch.
 pub(super) fn deadline_of(key: u64) -> Option<u64> {
+    // Any key without the mark gets high bits from this, and so lies beyond the latest timestamp.
     Some(key ^ MARK).filter(|deadline_ms| (1..=Timestamp::MAX.ms()).contains(deadline_ms))
 }
 
@@ -30,6 +31,8 @@ pub(super) fn to_stored(key: u64) -> i128 {
 pub(super) fn from_stored(stored: i128) -> Option<u64> {
     let magnitude = u64::try_from(stored.unsigned_abs()).ok()?;
     let key = if stored < 0 { key_for(magnitude) } else { magnitude };
+
+    // The round trip fails for a negated deadline that is out of range, and for a positive key with the mark.
     (to_stored(key) == stored).then_some(key)
 }
 

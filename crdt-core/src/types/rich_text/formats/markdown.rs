@@ -98,12 +98,14 @@ fn line(content: &[Inline]) -> String {
 /// Writes the content of one block as a line of Markdown. With `uses_signs`, marks get their signs where they have any,
 /// and otherwise tags. It escapes what a parser would take for syntax at the ends of the line.
 fn inlines(content: &[Inline], uses_signs: bool) -> String {
+    // `nested` groups the content by each mark in turn, and writes unmarked pieces with `leaf`. For each marked group,
+    // the closure gets the mark, the URL of a link, the inlines of the group, and their Markdown so far.
     let mut line = nested(content, 0, &leaf, &|[_, tag, sign], url, stored, inner| {
         let raw = || String::from_iter(stored.iter().map(|inline| inline.text.as_str()));
         match sign {
             // A NUL marks the start of each link until the line is complete. Those in the text are escaped.
             _ if tag == "a" => format!("\0[{inner}]({})", destination(url)),
-            // A code span has no escapes, so code that needs any is written with a tag.
+            // A code span has no escapes, so code that needs any, or has an embed (U+FFFC), is written with a tag.
             "`" if uses_signs && !raw().contains(['`', '|', '\r', '\0', '\u{fffc}']) => format!("`{}`", raw()),
             "*" | "**" | "~~" if uses_signs => format!("{sign}{inner}{sign}"),
             _ => format!("<{tag}>{inner}</{tag}>"),
@@ -118,7 +120,8 @@ fn inlines(content: &[Inline], uses_signs: bool) -> String {
     if line[digits..].starts_with(if digits > 0 { &['.', ')'][..] } else { &['-', '+', '=', '#', '>'] }) {
         line.insert(digits, '\\');
     }
-    // A parser drops white space at both ends, and a `#` at the end of a heading. Character references keep them.
+    // A parser drops white space at both ends, and a `#` at the end of a heading. Character references keep them. A
+    // line of only `#` was escaped above.
     if let Some(last) = line.chars().next_back().filter(|last| last.is_whitespace() || *last == '#' && line != "\\#") {
         line.replace_range(line.len() - last.len_utf8().., &entity(last));
     }

@@ -65,6 +65,7 @@ fn add_leaves<'a>(parts: &mut Vec<Part<'a>>, Block { attrs, content }: &'a Block
     let text = |content: &'a [Inline]| match kind_of(attrs) {
         "heading" => Part::Heading(number(attrs.get("level")).clamp(1, 6) as usize, content),
         "codeBlock" => {
+            // The language is written into the output, so only a plain name is accepted.
             let is_name = |name: &&str| name.chars().all(|it| it.is_ascii_alphanumeric() || "+-#._".contains(it));
             Part::Code(Some(text_of(attrs, "language")).filter(is_name).unwrap_or(""), content)
         }
@@ -99,10 +100,14 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
     let mut list = None;
     let tick = |value: Option<&Value>| value.cloned().and_then(bool::from_value);
     for (level, [name, how]) in path.iter().copied().enumerate() {
+        // Reads an attribute of this wrapper, such as the first number of a list.
         let own = |name| attrs.get(&key_of(&path, level, name));
+
+        // `usual` maps the names of several editors to one. A list waits in `list` until its item comes.
         match usual(name) {
             "blockquote" => wrappers.push((Wrapper::Quote, how)),
             "bulletList" => list = Some((Wrapper::List(None), how)),
+            // A task list is a bullet list here too. So `first` becomes `new`, or it would join an open bullet list.
             "taskList" => list = Some((Wrapper::List(None), if how == "more" { how } else { "new" })),
             "orderedList" => list = Some((Wrapper::List(Some(number(own("start").or(own("order"))))), how)),
             "listItem" | "taskItem" => {
@@ -113,8 +118,8 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
         }
     }
 
-    // In BlockNote, these are types of blocks.
-    let (first, tick) = match kind_of(attrs) {
+    // In the editor BlockNote, items and quotes are types of blocks, and no wrappers.
+    let (first_number, checked) = match kind_of(attrs) {
         "bulletListItem" | "toggleListItem" => (None, None),
         "numberedListItem" => (Some(number(attrs.get("start"))), None),
         "checkListItem" => (None, tick(attrs.get("checked")).or(Some(false))),
@@ -125,7 +130,7 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
     // Each group but the outermost is one level of indentation, which becomes an item of an outer list.
     let parents = path.iter().filter(|[name, _]| *name == "blockGroup").skip(1);
     wrappers.extend(parents.flat_map(|_| [(Wrapper::List(None), "more"), (Wrapper::Item(None), "more")]));
-    wrappers.extend([(Wrapper::List(first), "first"), (Wrapper::Item(tick), "new")]);
+    wrappers.extend([(Wrapper::List(first_number), "first"), (Wrapper::Item(checked), "new")]);
     wrappers
 }
 
