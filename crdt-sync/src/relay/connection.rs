@@ -138,6 +138,9 @@ impl Connections {
             peer,
             &mut asked,
         );
+
+        // `bounds` limits the size of messages. `Ear` counts the memory of incoming bytes, and `Alive` pings the client
+        // and ends a socket that stays silent.
         let bounds = Some(websocket::bounds(&Limits::default()));
         let greeting = Box::pin(accept_hdr_async_with_config(Ear::new(stream), check, bounds));
         let mut link: Link = tokio::select! {
@@ -150,7 +153,8 @@ impl Connections {
             }
         };
 
-        // Behind a trusted proxy, the limits apply to the address that it has named.
+        // Behind a trusted proxy, the limits apply to the client's address, which the proxy has named. `is_for` moves
+        // the permit to that address. A permit that is `refused` was over a limit from the start.
         let address = asked.forwarded_for.unwrap_or(peer);
         let deadline = Instant::now() + GREETING_WITHIN;
         let first = match permit.refused.map_or_else(|| permit.is_for(address, &settings.config.limits), Err) {
@@ -208,7 +212,8 @@ impl Connections {
                     });
                 }
 
-                // A relay whose id as a voter was taken over by another one must not take part any more.
+                // A relay whose id as a voter was taken over by another one must not take part any more. Its `seats`
+                // say which of those replacements it knows of.
                 let seats = caller.asked.seats.as_deref().filter(|_| connection.pass.is_relay);
                 if let Some(seats) = seats
                     && !Box::pin(self.cluster.peers.progress.admits(seats)).await
@@ -217,6 +222,9 @@ impl Connections {
                 }
 
                 let (place, guest) = self.enter(&connection, &settings).await?;
+
+                // Wait briefly for the edits that other relays have sent through NATS, so that a document which exists
+                // there does not look new.
                 if connection.who == Who::Client {
                     Box::pin(self.cluster.engine.before_client(connection.document)).await;
                 }
@@ -233,8 +241,9 @@ impl Connections {
                 Some(refused)
             });
 
-            // A client of the outdated protocol reports, in Rust, only a refusal frame. In JavaScript it shows only the
-            // close frame, if nothing came first.
+            // Refuse a client of the outdated protocol in the form that it shows to its user. The Rust client needs a
+            // refusal frame. The JavaScript client (`has_protocol`) shows only the close frame, and only if no other
+            // frame has come before.
             if reason == Some(CloseReason::OUTDATED) && !caller.asked.has_protocol {
                 let _ = timeout(FAREWELL_WITHIN, link.send(Message::Binary(outdated::refusal().into()))).await;
             }
@@ -299,7 +308,7 @@ impl Connections {
 
         let Message::Binary(frame) = open else { return Err(CloseReason::NOT_OURS) };
         let refusal = || if outdated::is_open(&frame) { CloseReason::OUTDATED } else { CloseReason::NOT_OURS };
-        // A copy, as it is kept, and the socket's buffer would be with it.
+        // The connection keeps the frame, so it is copied. The original would keep the socket's whole buffer in memory.
         Ok((token, scope_opened(&frame).ok_or_else(refusal)?, Bytes::copy_from_slice(&frame)))
     }
 
@@ -323,6 +332,8 @@ impl Connections {
 
         let mut greeting = self.documents.budget.buffers().empty();
         let (token, document, open) = self.read_greeting(link, first, permit, caller.deadline, &mut greeting).await?;
+
+        // The client has named its document, so a newcomer can no longer evict it.
         permit.keep();
 
         // The configuration's name for the document takes precedence over the client's.
@@ -345,7 +356,7 @@ impl Connections {
         }
 
         let is_new = !self.documents.open.has(document) && self.documents.is_new(document).await;
-        // Another relay comes for all of its clients, and has limited them itself.
+        // Another relay stands for many clients, and has applied the limits to each of them itself.
         let by_token = if pass.is_relay {
             None
         } else {
@@ -410,10 +421,14 @@ impl Connections {
         permit: &mut ConnectionPermit,
         limits: &RelayLimits,
     ) -> Result<Option<Share>, CloseReason> {
+        // A client that is known as a user, by its token or as a server counts under that account instead of its
+        // address.
         if let Some(account) = self.clients.account(pass, token.map(String::as_str), address) {
             permit.sign_in(account, limits)?;
         }
 
+        // The limits of a token hold in addition, and all tokens of one user count together. A *share* counts one
+        // connection against limits: `open` counts its document, and `make` the creation of one.
         let holder = pass.user.as_ref().or(token).map(|holder| self.clients.token(holder));
         let mut by_token = holder.map(|holder| self.clients.share(holder, limits)).transpose()?;
         permit.share.open(document, limits)?;
@@ -466,7 +481,8 @@ impl Connections {
             replica.set_owners(peer, place);
         });
 
-        // Input passes the client's rate limits, and then the memory account.
+        // Input passes the client's rate limits, and then the memory account. The backlog counts the output that waits
+        // for a slow client. No quota limits a `trusted` sender, so the intake checks the document's size for it.
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
         let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
         let trusted = match access {
@@ -495,7 +511,8 @@ impl Connections {
         let reason = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
                 debug!(?ended, "link ended");
-                // A document is closed while other relays are in it, if they came for a vote.
+                // A client whose document was closed under it is told that the store has failed. For another relay,
+                // that may be a normal end: one that has come only to vote does not keep the document open.
                 (core.is_closed() && !connection.pass.is_relay).then_some(CloseReason::STORE_FAILED)
             }
             reason = when_woken(dismissed) => Some(reason),

@@ -141,7 +141,8 @@ impl Api {
         let is_preflight = request.method() == Method::OPTIONS;
         request.extensions_mut().insert(source);
         let Ok(mut response) = self.router.call(request).await;
-        // The router adds these to answers that must not have them.
+        // The router adds `Allow` and `Content-Length` to answers that must not have them. The list of methods is kept
+        // for the 405 below.
         let allow = response.headers_mut().remove(header::ALLOW);
         if matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
             response.headers_mut().remove(header::CONTENT_LENGTH);

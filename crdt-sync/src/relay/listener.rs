@@ -56,6 +56,8 @@ impl Listener {
                     let _ = stream.set_nodelay(true);
                     let settings = self.connections.settings.borrow().clone();
                     let config = &settings.config;
+
+                    // Without a permit, the socket is dropped at once.
                     match self.connections.clients.arrive(from.ip(), &config.limits, config.sockets_max) {
                         Some(permit) => {
                             drop(tasks.spawn(Arc::clone(&self).serve_connection(stream, permit, from.ip())))
@@ -82,6 +84,8 @@ impl Listener {
     /// failure. A socket for which there is no memory is dropped without an answer.
     async fn serve_connection(self: Arc<Self>, stream: TcpStream, permit: ConnectionPermit, peer: IpAddr) {
         let mut memory = self.connections.documents.budget.buffers().empty();
+
+        // A buffer's first `FREE_BYTES` are not charged, so adding them charges exactly `SOCKET_BYTES`.
         if self.connections.clients.connections() > UNCOUNTED_MAX && memory.resize(FREE_BYTES + SOCKET_BYTES).is_err() {
             return;
         }

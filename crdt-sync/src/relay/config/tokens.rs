@@ -111,7 +111,8 @@ pub(crate) fn is_placeholder(secret: &str) -> bool {
 
     // The usual marks of templates may enclose any name.
     let is_name = |text: &str| text.len() > 2 && text.chars().all(|c| c.is_ascii_alphanumeric() || " ._-:".contains(c));
-    // A passphrase may begin with one of the short marks, too.
+    // A real passphrase may begin with a short mark such as `$`, too. So after such a mark, only one word that is in
+    // capitals or has an underscore counts as a variable: `$TOKEN` does, and `$tarfish` does not.
     let is_variable = |text: &str| {
         let is_word = is_name(text) && !text.contains([' ', '-']);
         is_word && (text.contains('_') || text.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()))

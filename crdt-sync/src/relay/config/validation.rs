@@ -21,6 +21,7 @@ pub(super) const TOKEN_BYTES_MIN: usize = 16;
 
 /// Describes the first mistake in the configuration, if there is one. The text never repeats a token.
 pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
+    // `as_sent` spells an origin as a browser sends it, and gives `None` if no browser could send it.
     if let Some(origin) = config.origins.iter().find(|origin| as_sent(origin).is_none()) {
         return Some(format!(
             "{origin:?} is not an origin: write one such as \"https://app.example\", in ASCII and without a path or \
@@ -57,6 +58,7 @@ pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
         }
     }
 
+    // Exactly one of `key` and `secret` must be set.
     if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.as_os_str().is_empty() == signed.secret.is_empty())
     {
         return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
@@ -99,7 +101,8 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
 
     // A literal `*` is a mistake if its table has tokens, and a document that it seems to match is open to all.
     let seems_to_guard = |pattern: &str| {
-        // With `wildcards`, the operator knows where `*` is special, and has no word to say that this one is meant.
+        // With `wildcards = true`, the operator knows where `*` is special, and no setting could confirm that a literal
+        // `*` is meant. So a listed open document that the pattern seems to match is no mistake then.
         let has_open = !config.wildcards
             && config.documents.keys().any(|name| seems_to_match(pattern, name) && is_open(config, name));
         config.documents[pattern].needs_token() && (config.allows_others() || has_open)
@@ -113,6 +116,8 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
 fn seems_to_match(pattern: &str, name: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+
+    // The name must begin with `first`, end with `last`, and have the pieces of `middle` in order between them.
     let inner = name.strip_prefix(first).and_then(|name| name.strip_suffix(last));
     inner.and_then(|inner| middle.split('*').try_fold(inner, |text, piece| Some(text.split_once(piece)?.1))).is_some()
 }
@@ -121,6 +126,8 @@ fn seems_to_match(pattern: &str, name: &str) -> bool {
 /// none if an explicit `wildcards = false` says that this is meant.
 fn literal_patterns(config: &RelayConfig) -> impl Iterator<Item = &str> {
     let is_meant = config.source.sets_wildcards && !config.wildcards;
+
+    // A final `*` is a real wildcard if `wildcards` is on. Every other `*` is literal.
     let is_literal = |name: &str| name.strip_suffix('*').filter(|_| config.wildcards).unwrap_or(name).contains('*');
     config.documents.keys().map(String::as_str).filter(move |name| !is_meant && is_literal(name))
 }
@@ -137,6 +144,9 @@ fn wildcard_advice(pattern: &str) -> String {
 /// default, literal `*`, and short tokens.
 pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
     let mut warnings = config.source.warnings.clone();
+
+    // A relay on a loopback address opens unlisted documents by default only until it is set up, for instance by a
+    // configuration file. Warn if they are closed for that reason alone, and no rule admits clients to them.
     let has_rules_for_unlisted =
         config.signed_tokens.is_some() || config.hook.is_some() || config.prefixes().next().is_some();
     if config.others.is_none()
@@ -200,6 +210,7 @@ fn is_open(config: &RelayConfig, name: &str) -> bool {
 /// Finds a document that needs a token in `old` but not in `new`. A reload refuses that, as it is the sign of a file
 /// that was cut short.
 pub(crate) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
+    // A wildcard protects documents that are not listed by name. That is lost if `new` opens all unlisted documents.
     let is_opened_wildcard = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
     old.documents.keys().find(|name| is_opened_wildcard(name) || is_open(new, name) && !is_open(old, name))
 }

@@ -44,13 +44,15 @@ impl Connections {
         let running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         let mut running = when_woken(running);
 
-        // Without channels, the socket has the permit of the last one, until the client has read why that has ended.
+        // A socket without channels must still be counted. So it keeps the permit of its last channel, while the client
+        // gets time to read why that channel has ended.
         let mut first_permit = Some(permit);
         let mut last_permit = None::<ConnectionPermit>;
         loop {
             let (channel, label) = tokio::select! {
                 biased;
-                // A busy socket must not use up the budget that a channel needs to notice the end of its access.
+                // Poll the channels outside tokio's budget of work for each task. A busy socket could use that up, and
+                // a channel would then not notice that its access has ended.
                 Some(permit) = unconstrained(connections.next()) => {
                     last_permit = if connections.is_empty() { permit } else { None };
                     continue;
@@ -64,6 +66,9 @@ impl Connections {
             let settings = self.settings.borrow().clone();
             let limits = &settings.config.limits;
             let sockets_max = settings.config.sockets_max;
+
+            // Another relay opens channels for many clients, so the limits of its address do not hold for it. It proves
+            // that it is one by the database's secret (`is_forwarded`), or by the token of a peer.
             let is_relay = caller.asked.is_forwarded
                 || caller.asked.relay.is_some() && settings.rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
             let permit = if first_permit.is_some() {
@@ -83,7 +88,9 @@ impl Connections {
                 continue;
             };
 
-            // The channel's label says what it is for: a document, or a request of another relay.
+            // The channel's label says what it is for: a document, or a request of another relay. `REQUEST` is a
+            // forwarded HTTP request, `STATUS` asks for this relay's status, and `REFRESH` has it check its clients
+            // again.
             let caller = Caller {
                 address: caller.address,
                 asked: caller.asked.on_channel(label),

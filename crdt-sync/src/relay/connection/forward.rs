@@ -72,7 +72,7 @@ impl Connections {
             address,
             document,
             open,
-            names: [name, in_token],
+            names: [name, name_in_pass],
             by_prefix,
             by_token,
             access,
@@ -84,15 +84,18 @@ impl Connections {
 
         let document = ScopeId::from_bytes(document);
         let limits = &settings.config.limits;
-        let pass = Pass { user, name: in_token, by_prefix, by_token, ..Pass::listed(access) };
+        let pass = Pass { user, name: name_in_pass, by_prefix, by_token, ..Pass::listed(access) };
         let logged_name = name.clone().unwrap_or_else(|| document.to_string());
         tracing::Span::current().record("document", logged_name).record("user", pass.user.as_deref());
 
-        // Count the connection for the client's address, and not for that of the forwarding relay.
+        // Count the connection for the client's address, and not for that of the forwarding relay. `keep` protects it
+        // from eviction by newcomers.
         permit.is_for(address, limits)?;
         permit.keep();
 
-        let by_token = self.count_against_limits(document, false, &pass, (address, token.as_ref()), permit, limits)?;
+        // The document does not count as new here: the forwarding relay has counted its creation.
+        let token_share =
+            self.count_against_limits(document, false, &pass, (address, token.as_ref()), permit, limits)?;
         let who = Who::Client;
         let open = open.into();
         Ok(Connection {
@@ -108,7 +111,7 @@ impl Connections {
             pass,
             trusts_writers,
             may_rest,
-            by_token,
+            by_token: token_share,
             _greeting: greeting,
         })
     }
@@ -152,7 +155,9 @@ pub(super) async fn proxy_to_owner(
     let client_to_owner = async {
         while let Some(Ok(message)) = from_client.next().await {
             let message = match message {
-                // It must not take the memory for work: two relays could each fill theirs with frames that the other can't read.
+                // Count the frame as memory of a connection until it is sent, and not as memory for work. Two relays
+                // could otherwise each fill their memory for work with frames that the other has no memory left to
+                // read.
                 Message::Binary(frame) => match budget.hold_for_connection(frame.len()).await {
                     Ok(holding) => Message::Binary(guarded(frame, holding)),
                     Err(shortage) => return Some(CloseReason::from(shortage)),
@@ -172,11 +177,12 @@ pub(super) async fn proxy_to_owner(
     let backlog = Backlog::new(budget);
     let owner_to_client = async {
         while let Some(Ok(message)) = from_owner.next().await {
+            // Wait while the relay's memory account is overdrawn.
             backlog.room().await;
             let message = backlog.count(connection.adapt(message));
             let is_last = message.is_close();
             if to_client.send(message).await.is_err() || is_last {
-                // The client's own close ends this sooner.
+                // Give the client time to read the close frame. If it closes first, `client_to_owner` ends the wait.
                 tokio::time::sleep(FAREWELL_WITHIN).await;
                 return None;
             }

@@ -99,6 +99,8 @@ pub(crate) fn check<'a>(
             return Err(refusal);
         }
 
+        // A relay that forwards clients shows the secret of the owner that it wants to reach. The result says whether
+        // that is this relay's secret, and is `None` if the request shows none.
         match owner::is_for(secret, headers) {
             Some(false) => {
                 let mut refusal = ErrorResponse::new(Some("this is not the relay that was meant".to_owned()));
@@ -120,6 +122,8 @@ pub(crate) fn check<'a>(
         }
 
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
+
+        // Another relay also says which voters it knows to have been replaced (its *seats*), and why it comes.
         asked.seats = headers
             .contains_key(FROM_RELAY)
             .then(|| Arc::new(Seats::read(headers.get(SEATS).map(|seats| seats.as_bytes()))));
@@ -135,6 +139,7 @@ pub(crate) fn check<'a>(
             None => request.uri().path().into(),
         };
 
+        // Accept the subprotocol for one document if it is offered, but prefer the one for many channels.
         let mut response = echo_protocol(request, response)?;
         asked.has_channels = agree_on(mux::PROTOCOL, request, &mut response);
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);

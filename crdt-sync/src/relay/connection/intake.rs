@@ -69,6 +69,7 @@ impl<'i, T> Intake<'i, T> {
     /// Adds the data of a frame to the uncounted bytes. Once those exceed [`UNCOUNTED_BYTES_MAX`], it resets and
     /// returns them, and the caller must ask for room.
     fn count_data(&self, frame: &[u8]) -> Option<usize> {
+        // Only the kinds of frames that can carry edits count, with the length that they have when unpacked.
         let bytes = may_bring_data(frame).then(|| plain_len(frame))?;
         let before = self.uncounted.fetch_add(bytes, Ordering::Relaxed);
         (before + bytes > UNCOUNTED_BYTES_MAX).then(|| self.uncounted.swap(0, Ordering::Relaxed))

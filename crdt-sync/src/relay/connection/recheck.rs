@@ -55,18 +55,24 @@ impl Changes {
             () = after(due) => {}
         }
 
-        let now = self.settings.borrow_and_update().clone();
+        let current = self.settings.borrow_and_update().clone();
         self.refresh.mark_unchanged();
 
         // The link was set up under the old value, so the client has to connect again.
-        if now.config.trust_writers != connection.trusts_writers {
+        if current.config.trust_writers != connection.trusts_writers {
             return Err(CloseReason::RULES_CHANGED);
         }
 
         let Connection { document: scope, ref name, ref token, address, is_local, .. } = *connection;
         // In a box, as most connections never get here.
-        Box::pin(now.rules.admit_again(Question { scope, name: name.clone(), token: token.clone(), address, is_local }))
-            .await
+        Box::pin(current.rules.admit_again(Question {
+            scope,
+            name: name.clone(),
+            token: token.clone(),
+            address,
+            is_local,
+        }))
+        .await
     }
 }
 
@@ -78,6 +84,8 @@ impl Connections {
     pub(super) async fn access_ended(&self, connection: &Connection, mut changes: Changes) -> CloseReason {
         let mut closing = self.closing.clone();
         let mut until = connection.pass.until;
+
+        // Only a pass that the hook has given (`asked`) is checked again by age.
         let mut due = changes.age_max().filter(|_| connection.pass.asked);
         let mut not_found = 0;
         loop {
@@ -91,10 +99,13 @@ impl Connections {
             not_found =
                 if verdict.is_ok() { 0 } else { not_found + u8::from(verdict == Err(CloseReason::HOOK_NOT_FOUND)) };
             match verdict {
+                // The client still has the same rights and the same user, so only the times change.
                 Ok(pass) if pass.continues(&connection.pass) => {
                     until = pass.until;
                     due = changes.age_max().filter(|_| pass.asked);
                 }
+
+                // The hook has given no verdict, so its last one holds until the retry.
                 Err(CloseReason::UNCHECKED | CloseReason::HOOK_NOT_FOUND)
                     if connection.pass.asked && not_found <= NOT_FOUND_MAX =>
                 {

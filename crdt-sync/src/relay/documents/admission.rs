@@ -98,7 +98,11 @@ impl Admission {
         known_size: Option<usize>,
         since: Instant,
     ) -> Result<Option<Loading>, StorageError> {
+        // Only a few openings wait for memory at a time. The turn lasts until the load ends.
         let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+
+        // A document that is still in the file of an earlier release is moved into the store first, to have a size
+        // there.
         let stored_size = move |repository: &Repository| {
             repository.migrate(document)?;
             repository.ask(|backend| backend.size(document))
@@ -145,16 +149,19 @@ impl Admission {
         mut since: Instant,
     ) -> Result<Result<(Reservation, Holding), Shortage>, StorageError> {
         let budget = &self.budget;
-        let load = stored.saturating_mul(LOAD_COPIES);
+        let load_bytes = stored.saturating_mul(LOAD_COPIES);
         let deadline = |since: Instant| (since + WAIT_MAX).max(Instant::now() + WAIT_MIN);
-        let could_ever_fit = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
+
+        // Waiting is useless unless an empty account could hold the open document, and also the state together with the
+        // stored bytes during the load.
+        let could_ever_fit = |size: usize| budget.check(size, 0).and(budget.check(0, load_bytes.saturating_add(size)));
         let state_bytes = if let Some(state_bytes) = *size {
             state_bytes
         } else {
             // The survey itself reads the stored rows, so it needs their memory.
             let rows = async {
                 could_ever_fit(0)?;
-                budget.reserve_for_load(load, deadline(since)).await
+                budget.reserve_for_load(load_bytes, deadline(since)).await
             };
             let _rows = match rows.await {
                 Ok(rows) => rows,
@@ -172,7 +179,7 @@ impl Admission {
         if let Err(shortage) = could_ever_fit(bytes) {
             return Ok(Err(shortage));
         }
-        Ok(budget.hold_and_load(bytes, load, deadline(since)).await)
+        Ok(budget.hold_and_load(bytes, load_bytes, deadline(since)).await)
     }
 
     /// Runs `f` on one of the few threads that read the store for admissions.

@@ -132,11 +132,12 @@ impl Charge {
                 let Sizes { weighed, staged, staged_peak, grown, asleep } = *sizes;
                 let bytes = asleep.unwrap_or(weighed) + staged_peak + grown;
 
-                // An upload may replace the data. Its copies are freed before the result is compacted, so they stand in for up
-                // to half of the headroom.
+                // The headroom is for the larger of the document and its upload, as the upload may replace the data.
+                // The upload's copies are charged in `bytes` already, and are freed before the result is compacted. So
+                // they stand in for up to half of the headroom.
                 let larger = weighed.max(staged);
-                let size = if asleep.is_some() { 0 } else { larger - staged.min(larger / 2) };
-                holding.get_or_insert_with(|| budget.charge_resident(0)).set(bytes, size);
+                let headroom_size = if asleep.is_some() { 0 } else { larger - staged.min(larger / 2) };
+                holding.get_or_insert_with(|| budget.charge_resident(0)).set(bytes, headroom_size);
             }
         });
     }

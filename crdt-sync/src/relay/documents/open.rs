@@ -209,7 +209,8 @@ impl Opened {
         self.left.take_if(|_| keeps_open.is_some());
         self.clients_left.take_if(|_| who == Who::Client);
 
-        // Links are only added or upgraded here. `unlink_if_idle` ends them later.
+        // `links.0` is the role of the present links. This only adds links, or raises their role to `Relay`;
+        // `unlink_if_idle` ends them later. A copier brings links of its own.
         let needed = self.needed_links();
         if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed);
@@ -366,12 +367,14 @@ pub(super) fn opener(
             config.limits.log_memory_bytes_max = LOG_MEMORY_BYTES;
             config.limits.log_bytes_max = config.limits.log_bytes_max.min(versions.budget.max() / LOG_PART);
 
-            // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
+            // Do not delay acknowledgements: one write to the store already covers many edits. If they leave together
+            // with the edits of that write, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
             let node =
                 AnyNode::start(data_type::<Document, _>(), &workers, Box::new(store), config)?.typed::<Document>();
 
-            // A cluster has few relays, and the heartbeats of a group would wake their documents.
+            // Relays form no group of members. A cluster is too small to need one, and its heartbeats would wake
+            // sleeping documents.
             node.core.with_replica(|replica, _| replica.stay_out_of_groups());
 
             // The node must stop if this relay loses the document's lease, or if a read-only store becomes writable
@@ -426,8 +429,8 @@ impl OpenDocuments {
     /// yet.
     pub(crate) async fn enter_without_catching_up(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let table = Arc::clone(&self.0);
-        // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
-        // find a store that is in use.
+        // Open in a task of its own, which finishes even if the caller goes away. Otherwise the next caller could find
+        // the store still in use by the abandoned opening.
         let entered = tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }));
         let Some(guest) = entered.await.expect("opening a store does not panic")? else { return Ok(None) };
         guest.wake().await
@@ -464,6 +467,8 @@ impl OpenDocuments {
                 drop(close_document(opened).await);
             }
             let answer = table.opening.run(work).await.ok();
+
+            // `work` may have changed or deleted the stored document. Then release the slot, so that it can be removed.
             table.replication.changed(document);
             drop(locked);
             drop(slot);
@@ -525,6 +530,9 @@ impl OpenDocuments {
             // The document stays open. Update its size, and save a version if one is due.
             let is_weighed = opened.statistics.refresh(&opened.node);
             let is_saved = opened.history.as_ref().is_none_or(|history| history.tick(&opened.node, &opened.loader));
+
+            // Look again if the size or a version is still pending, or if the timer runs that began when the last
+            // client left.
             if !is_weighed || !is_saved || opened.clients_left.is_some() {
                 self.0.dirty.mark(document);
             }
@@ -626,12 +634,13 @@ impl Slot {
 impl Table {
     /// Closes a document, unless somebody has entered it meanwhile.
     async fn close_unused(&self, document: ScopeId) {
-        // The lock is held until the store is free for the next one.
+        // Hold the slot's lock until the store is closed, so that nobody opens the document before that. A new guest
+        // resets `left`, so a document that still has it is still unused.
         if let Some(slot) = self.slots(|slots| slots.as_ref()?.get(&document).cloned())
             && let Ok(mut opened) = slot.0.try_lock()
-            && let Some(over) = opened.take_if(|opened| opened.left.is_some() || opened.node.core.is_closed())
+            && let Some(to_close) = opened.take_if(|opened| opened.left.is_some() || opened.node.core.is_closed())
         {
-            drop(close_document(over).await);
+            drop(close_document(to_close).await);
         }
         self.forget_empty(document);
     }
@@ -696,11 +705,14 @@ impl Table {
         // Opening reads the disk, so it runs on a thread that may block.
         let opener = Arc::clone(&self.opener);
         let marker = self.dirty.marker(scope);
-        let open =
-            move || opener(scope)?.map(|new| Statistics::of(&new.0, marker).map(|known| (new, known))).transpose();
+        let open = move || {
+            opener(scope)?
+                .map(|started| Statistics::of(&started.0, marker).map(|weighed| (started, weighed)))
+                .transpose()
+        };
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
-        let Some(node) = opened else { return Ok(None) };
-        let opened = slot.insert(Opened::new(scope, node, room, self));
+        let Some(started) = opened else { return Ok(None) };
+        let opened = slot.insert(Opened::new(scope, started, room, self));
         Ok(Some(opened.add_guest(who, &self.dirty)))
     }
 
@@ -748,7 +760,7 @@ async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), Nod
         core.close();
         typed.read(|replica| replica.received().len())
     });
-    let dots = closed.await;
+    let received_dots = closed.await;
     let outcome = RelayNode::clone(&opened.node).close().await;
     if let Err(error) = &outcome {
         store_failed(opened.document, error);
@@ -757,7 +769,9 @@ async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), Nod
     if let Some(history) = &opened.history {
         history.close(&opened.node, outcome.is_ok() && awake.is_some()).await;
     }
-    if dots != Some(opened.dots) {
+
+    // Each edit adds dots (ids of writes), so another count than at the opening shows a change.
+    if received_dots != Some(opened.dots) {
         opened.replication.changed(opened.document);
     }
     (opened.room, outcome)

@@ -128,9 +128,13 @@ impl Presence {
         let is_direct = self.is_direct(from, note);
         let content = self.hashes.hash_one((note.replica, &note.state, note.silent));
         let is_repeated = known.is_some_and(|run| run.message.is_some() && run.content == content);
+
+        // A message that is marked as an answer but brings a new state is for all links, so it does not count as one.
         let is_answer = is_repeated && note.is_answer == Some(true);
         let is_newcomer = known.is_none_or(|run| run.message.is_none() || !run.is_fresh(now));
         let answered_epoch = known.map_or(0, |run| run.answered_epoch);
+
+        // This is the link to the run's own client, if the run has been heard there before.
         let own_link = known.filter(|run| run.is_direct).and_then(|run| run.link);
 
         // A direct run stays with its own link, even if this message has come another way.
@@ -139,6 +143,7 @@ impl Presence {
             replica: note.replica,
             message: note.state.is_some().then(|| bytes.into()),
             content,
+            // A client that sends the mark for answers at all leaves the even numbers to the relay.
             skips_even_numbers: note.is_answer.is_some(),
             link: own_link.filter(|_| !is_direct).or(Some(from)),
             is_direct: is_direct || own_link.is_some(),
@@ -148,7 +153,8 @@ impl Presence {
             answered_epoch: self.epoch,
         };
 
-        // A newcomer answers each run that it hears of. That must not use up its allowance.
+        // A newcomer answers each run that it hears of, which in a full room would use up its rate limit. So an answer
+        // that goes to no link is free.
         let waiting = if is_answer { self.waiting_links(answered_epoch, from) } else { Vec::new() };
         if (!is_answer || !waiting.is_empty()) && !self.spend_allowance(from, bytes, now) {
             return false;
@@ -216,10 +222,10 @@ impl Presence {
     /// Sends a link the states of the other links. If one is left out, the link waits for answers. A state is left out
     /// if it is stale, or does not fit `SNAPSHOT_BYTES_MAX`.
     fn send_snapshot(&mut self, to: PeerId, now: Steady) {
-        let end = self.links.get(&to).and_then(|link| link.end);
+        let recipient = self.links.get(&to).and_then(|link| link.end);
         let mut room = SNAPSHOT_BYTES_MAX;
         let mut is_complete = true;
-        for run in self.runs.all().filter(|run| run.link != Some(to) && Some(run.replica) != end) {
+        for run in self.runs.all().filter(|run| run.link != Some(to) && Some(run.replica) != recipient) {
             let Some(message) = &run.message else { continue };
             if run.is_fresh(now) && message.len() <= room {
                 room -= message.len();

@@ -113,13 +113,15 @@ impl Rooms {
         let is_stored = pass.by_prefix && repository.has(document).map_err(failed)?;
         let mut room = lock(&shared);
 
-        // A token for a prefix lets its client choose the rest of the name, and so search for one with the id of any
-        // document. Only a document's own name reveals that, so one without a known name is refused.
+        // A token for a prefix lets its client choose the rest of the name. It could search for a name that hashes to
+        // the id of somebody else's document. Only a comparison with that document's real name reveals this, so a
+        // document that is in use or stored, but has no known name, is refused.
         if pass.by_prefix && room.claims.name().is_none() && (room.readers + room.writers > 0 || is_stored) {
             warn!(%document, "a prefix does not open a document whose name is unknown: read it once by name as an admin");
             return Err(CloseReason::UNAUTHORIZED);
         }
 
+        // The first name that a document gets is kept, and all later ones must equal it.
         if !names.all(|name| room.claims.claim_name(name)) {
             warn!(%document, "a document with another name has the same id");
             return Err(CloseReason::UNAUTHORIZED);
@@ -159,6 +161,7 @@ impl Rooms {
             };
 
             // Claims are written only for a stored document. One that was closed without being stored needs none.
+            // `is_open` is asked before the store, as a document may be stored and closed between the two questions.
             let was_open = is_open(document);
             match repository.is_in_backend(document) {
                 Ok(true) if repository.is_read_only() => continue,
@@ -167,7 +170,7 @@ impl Rooms {
                     never_stored.extend((!was_open).then_some(document));
                     continue;
                 }
-                // They are kept until the store is back.
+                // The claims stay unsaved until the store is back, as they do on a full disk.
                 Err(_) => continue,
             }
 
@@ -176,7 +179,8 @@ impl Rooms {
             let tenure = lock(&room).tenure.clone();
             let dirty = self.dirty.clone();
 
-            // This keeps the room until its claims can be read from the store.
+            // The callback holds a reference to the room. So the room counts as used, and is not forgotten before its
+            // claims can be read from the store.
             let done = move |written| {
                 if let Err(error) = written {
                     error!(%document, %error, "the name and the users' ids of a document could not be written");

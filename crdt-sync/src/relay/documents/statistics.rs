@@ -66,8 +66,8 @@ impl Known {
     /// weighed.
     pub(crate) fn idle_since_and_freeable(&self) -> Option<(Instant, u64)> {
         // A weighing follows each change, so the end of the pause after it stands in for the time of that change.
-        let (_, weighed_at) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
-        Some((weighed_at, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
+        let (_, pause_ends) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
+        Some((pause_ends, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
     }
 }
 
@@ -101,6 +101,8 @@ impl Statistics {
         let has_drifted = written.saturating_sub(known.written) > known.bytes as u64 / DRIFT_PART;
         let is_provisional = self.charge.is_provisional();
         let pause = if has_drifted || is_provisional { Duration::ZERO } else { PAUSE_MAX };
+
+        // `covered` is the count of changes at the last weighing, and `next` the end of the pause after it.
         let is_due = |(covered, next): &mut (u64, Instant)| {
             (*covered != changes || is_provisional) && *next + pause <= Instant::now()
         };
@@ -138,6 +140,8 @@ impl Statistics {
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
         let start = Instant::now();
         let stats = replica.stats();
+
+        // Only the newest part of the log is in memory. *Parked* records wait there for earlier ones.
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
         let footprint = Footprint::of(replica.data::<Document>());
         let bytes = EMPTY_BYTES + footprint.allocated + log + stats.parked_bytes;

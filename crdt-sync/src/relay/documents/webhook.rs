@@ -88,7 +88,7 @@ impl Throttle {
     fn note_failure(&mut self, answer: &Answer, interval: Duration) {
         let now = Instant::now();
         let status = answer.status.as_u16();
-        // Reports that were under way do not double a pause.
+        // Double the backoff only if no pause is running. Posts that were under way together then count as one failure.
         if matches!(status, 429 | 502 | 504) && self.retries_until <= Some(now) {
             self.backoff = (2 * self.backoff).max(interval).min(PAUSE_MAX);
             self.retries_until = Some(now + self.backoff);
@@ -252,6 +252,8 @@ impl Deliveries {
         let mut retries = Vec::new();
         loop {
             let page = repository.run(move |repository| repository.ask(|backend| backend.due(after, PAGE))).await?;
+
+            // The next page begins after this one's last document. A page that is not full is the last one.
             after = page.get(PAGE - 1).map(|(document, _)| *document);
             for (document, body) in page {
                 seen.insert(document);
@@ -281,6 +283,7 @@ impl Deliveries {
             retries.sort_by_key(|(due, _)| *due);
             retries.truncate(RETRIES_MAX);
             if after.is_none() {
+                // Forget the pauses of documents that no longer have a report in the store.
                 self.pauses.retain(|document, _| seen.contains(document));
                 self.backlog = seen.len();
                 return Ok(retries);

@@ -34,6 +34,8 @@ impl Api {
     pub(super) async fn send_backup(&self, config: &RelayConfig) -> Result<Response, Reply> {
         let turn = Arc::clone(&self.backups).try_acquire_owned();
         let turn = turn.map_err(|_| Reply::problem(429, "backup_running", "another backup is under way"))?;
+
+        // Back up the store that is in use. After a reload, `config` may name another one.
         let config = self.documents.repository.in_place_of(config);
 
         // From a database, each document comes in one piece, so reserve memory for the largest.
@@ -108,7 +110,8 @@ fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(BackupFile, 
         written => return written.map(|written| (written, None)),
     };
 
-    // Each relay has one name, so that it finds what a kill has left.
+    // The folder's name depends only on the relay's address and data folder. So the next backup finds and removes what
+    // a killed relay has left there.
     let relay = format!("{} {:?}", config.address, std::path::absolute(&config.data));
     let name = format!("crdt-relay-{:016x}-{FOLDER}", xxh3_64(relay.as_bytes()));
     if let Ok(written) = write_in_folder(config, &std::env::temp_dir().join(&name)) {

@@ -53,7 +53,8 @@ impl<'r> Caller<'r> {
         let is_local = proxies::is_local(headers, peer, &settings.config.origins);
         let mut limits = settings.config.limits.clone();
         if address == peer {
-            // Its connection has passed this limit already.
+            // Without a proxy, the connection itself was admitted under this address's limit on sockets. The request
+            // must not be refused by that limit again.
             limits.address.sockets_max = usize::MAX;
         }
 
@@ -112,7 +113,8 @@ impl<'r> Caller<'r> {
                     let token = self.token.map(str::to_owned);
                     let pass =
                         rules.admit(Question { scope, name: Some(name.to_owned()), token, address, is_local }).await?;
-                    // The token may have another name with the same id.
+                    // A signed token names its document. That must be the requested name, and not another one with the
+                    // same id.
                     if pass.name.as_ref().is_none_or(|given| given == name) {
                         Ok(pass)
                     } else {
@@ -134,6 +136,9 @@ impl<'r> Caller<'r> {
         if let Some(account) = relay.clients.account(pass, self.token, self.address) {
             self.shares[0] = relay.clients.share(account, limits)?;
         }
+
+        // The limits of a token hold in addition, and all tokens of one user count together. `open` counts the document
+        // against each share's maximum of open documents.
         if let Some(holder) = pass.user.as_deref().or(self.token) {
             self.shares.push(relay.clients.share(relay.clients.token(holder), limits)?);
         }

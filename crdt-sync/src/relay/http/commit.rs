@@ -60,11 +60,11 @@ impl Write {
 
         // A key that is known has a finished commit, one in doubt, or another patch.
         let core = Arc::clone(&session.node.core);
-        if let Some(new) = self.key
-            && let Some(earlier) = self.keys.read(|all| all.patch_of(&new.key))
+        if let Some(given) = self.key
+            && let Some(stored_hash) = self.keys.read(|all| all.patch_of(&given.key))
         {
-            if earlier != new.patch {
-                return Err(if earlier == begun_marker(new) { in_doubt() } else { key_reused() });
+            if stored_hash != given.patch {
+                return Err(if stored_hash == begun_marker(given) { in_doubt() } else { key_reused() });
             }
 
             // The token of the answer must cover the earlier commit, so all edits here count as the session's writes.
@@ -72,7 +72,8 @@ impl Write {
             return Ok(Written::replayed(&session.token().await?).reply(Results::default()));
         }
 
-        // A trial checks the quota, and lets a patch fail before it has written anything.
+        // Try the patch on a draft that is thrown away. This checks the quota, and lets a patch fail before it has
+        // written anything. The caller has no replica, so it edits as a *guest*, under a spare or a fresh id.
         let (stamp, has_existed) = core.change(|replica, now| {
             replica.set_quota(self.quota);
             let stamp = replica.stamp(now);
@@ -104,6 +105,8 @@ impl Write {
                 if !has_existed && !self.condition.is_empty() {
                     ensure_exists(&mut session)?;
                 }
+
+                // The patch's own hash marks the key as done.
                 self.store_key(&session, |key| key.patch).await?;
                 return Ok(Written::new(&session.token().await?, current).reply(results));
             }
@@ -132,6 +135,8 @@ impl Write {
     /// it: begun, done or unused. It makes no edit, as that would make the document exist.
     async fn store_key(&self, session: &Session<Document>, state: fn(IdempotencyKey) -> Hash) -> Result<(), Reply> {
         let (Some(key), core) = (self.key, &session.node.core) else { return Ok(()) };
+
+        // The store adds the key to its next write. So force a write, and wait until its ticket is durable.
         let ticket = core.ask(|replica, _, now| {
             self.keys.update(|all| all.add(None, IdempotencyKey { patch: state(key), ..key }));
             replica.store_without_edit(now)

@@ -112,9 +112,11 @@ impl Api {
         };
         match action {
             Action::If(..) => Err(Reply::bad("a request has one condition")),
+            // The name does not match that of the document with this id, so the caller means another document.
             Action::Delete if matches!(place, Err(CloseReason::UNAUTHORIZED)) => Err(CloseReason::UNAUTHORIZED.into()),
             Action::Delete if !condition.is_empty() => match place {
                 Ok(_place) => self.delete_if(id, name, condition).boxed().await,
+                // The document is deleted already, so the condition is tested as on a missing one.
                 Err(CloseReason::DELETED) => {
                     condition.check_write(&Current::default())?;
                     Ok(self.documents.delete(id, name).await.map(|()| Reply::DONE)?)
@@ -145,6 +147,8 @@ impl Api {
                 let need = if is_conditional { LogNeed::End } else { LogNeed::ReadOnce };
                 let guest = self.enter_document(id, need, within).await?;
                 let is_commit = level.asks_quorum() && is_conditional;
+
+                // A patch that adds data waits until the memory account has room for documents to grow.
                 if !patch.only_removes() {
                     guest.room_to_grow(0).await?;
                 }
@@ -326,6 +330,7 @@ async fn read(
         Some((json, Current::of_data(Some(data), has_existed), memory))
     };
 
+    // The session calls `show` once the level is reached. The value is `None` if `reserve` has found no memory.
     let (data, current, _memory) =
         session.read(level, within, show).await.map_err(unread)?.value.ok_or(Shortage::Busy)?;
     let token = session.token().await?;
@@ -425,12 +430,17 @@ impl Write {
                 }
                 replica.set_quota(self.quota);
                 let stamp = replica.stamp(now);
+
+                // The caller has no replica, so it edits under a spare or a fresh id. The key is stored with the dot
+                // (the id) of that edit.
                 match replica.edit_as_guest(fresh_id(), now, |root| edit(root, stamp))? {
                     Ok(dot) => self.key.into_iter().for_each(|new| self.keys.update(|all| all.add(Some(dot), new))),
                     Err(refusal) => return Ok(Err(refusal)),
                 }
             }
 
+            // The answer's token must cover this edit, or the earlier one of a repetition. So it takes in all edits
+            // here.
             session.inner.note_all_written(replica);
             Ok(Ok(earlier.is_none().then(|| Current::of(replica.data::<Document>()))))
         })??;

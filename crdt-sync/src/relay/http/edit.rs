@@ -126,27 +126,27 @@ fn has_other_keys(data: &Snapshot) -> bool {
 /// goes on down the `rest` of the path for all else.
 fn below(planner: &mut Planner, now: View<'_>, step: Step, rest: &[Json], act: Act<'_>) -> Done {
     check_type(now, &step)?;
-    let there = now.below(&step);
+    let existing = now.below(&step);
     let empty = now.empty_below(&step).ok_or(UNFIT)?;
 
     // In records and in these maps, a child without data counts as an empty one, so an operation can create it.
-    let place = there.or(matches!(now.shape.of, Type::Of(Kind::Record | Kind::OrMap | Kind::GMap)).then_some(empty));
+    let child = existing.or(matches!(now.shape.of, Type::Of(Kind::Record | Kind::OrMap | Kind::GMap)).then_some(empty));
     match (rest, act) {
-        ([], Act::Test(expected)) => test(place, expected),
+        ([], Act::Test(expected)) => test(child, expected),
         // JSON can't spell some keys of this value, so a set would lose them. Only one that changes nothing is
         // accepted.
-        ([], Act::Set(value)) if !now.shape.is_json() && there.is_some_and(|it| has_other_keys(&it.read())) => {
-            test(there, value)
+        ([], Act::Set(value)) if !now.shape.is_json() && existing.is_some_and(|it| has_other_keys(&it.read())) => {
+            test(existing, value)
                 .map_err(|_| conflict("a map has keys that are no strings or integers: set them one by one"))
         }
         ([], Act::Set(value)) => Ok(planner.set(now, step, &Snapshot::from_json(value, empty.shape)?)?),
         ([], Act::Remove) if now.kind() == Some(Kind::GMap) => Err("a growMap keeps its keys".into()),
-        ([], Act::Remove) if !place.is_none_or(View::is_removable) => Err("this type cannot be removed".into()),
+        ([], Act::Remove) if !child.is_none_or(View::is_removable) => Err("this type cannot be removed".into()),
         ([], Act::Remove) => Ok(planner.remove(now, step)?),
         _ if now.kind() == Some(Kind::LwwMap) => Err("a value of an lwwMap is set or removed as a whole".into()),
         _ => {
             planner.path.push(step);
-            plan(planner, place.ok_or_else(|| conflict("there is no such key or node"))?, rest, act)
+            plan(planner, child.ok_or_else(|| conflict("there is no such key or node"))?, rest, act)
         }
     }
 }
@@ -164,7 +164,7 @@ fn test(place: Option<View<'_>>, expected: &Json) -> Done {
 
 /// Plans `act` on the value `now`, at which the path has ended. The kind of that value decides which acts are allowed.
 fn plan_at_target(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
-    let within = |index: usize, end: usize| if index < end { Ok(index) } else { Err(beyond(now, index)) };
+    let check_index = |index: usize, end: usize| if index < end { Ok(index) } else { Err(beyond(now, index)) };
 
     // A set may hold the same JSON value in another representation. Add and discard use that one.
     let other_spelling =
@@ -180,7 +180,8 @@ fn plan_at_target(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
             return Err("a patch holds no rights, so it cannot change a bounded counter".into());
         }
 
-        // An assign saves a form: it writes only the difference between the caller's base and its new value.
+        // An assign saves a form: it writes only the difference between the caller's base and its new value. The root,
+        // whose path is empty, takes none.
         (_, Act::Assign(both)) if !planner.path.is_empty() => {
             let [base, next] = both.map(|json| Snapshot::from_json(json, now.shape));
             return Ok(planner.save(now, &base?, &next?)?);
@@ -200,14 +201,22 @@ fn plan_at_target(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
             Op::Remove(Step::Element(value))
         }
         (Kind::List, Act::Insert(index, value)) => {
-            return insert(planner, now, Parent::Root, within(index.unwrap_or(now.count()), now.count() + 1)?, value);
+            return insert(
+                planner,
+                now,
+                Parent::Root,
+                check_index(index.unwrap_or(now.count()), now.count() + 1)?,
+                value,
+            );
         }
         (Kind::List, Act::Move(from, to)) => match now.step(&from.into()) {
-            Some(Step::Item { id, .. }) => Op::Move(id, Parent::Root, within(to, now.count())?),
+            Some(Step::Item { id, .. }) => Op::Move(id, Parent::Root, check_index(to, now.count())?),
             _ => return Err(beyond(now, from)),
         },
         (Kind::Text, Act::Splice(at, remove, text)) => {
             let len = if let Stored::Leaf(Node::Text(text)) = now.stored { text.len() } else { 0 };
+
+            // Without a position, the splice works on the end of the text. `Extent::len` counts characters.
             let [at, removed] = [at.unwrap_or(len.saturating_sub(remove)), remove].map(|len| Extent { len, utf16: 0 });
             if at.len.saturating_add(remove) > len {
                 return Err(conflict(format_args!("the text has only {len} characters")));

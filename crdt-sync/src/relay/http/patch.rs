@@ -200,6 +200,9 @@ impl Patch {
             let mut planner = Planner::default();
             let planned =
                 plan(&mut planner, View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record)), path, act);
+
+            // A *loss* is a place where the operation takes away an edit that its base lacks. Applying reports it as a
+            // conflict.
             let losses = std::mem::take(&mut planner.losses);
             let planned = planned.map(|()| planner.finish());
 
@@ -208,6 +211,7 @@ impl Patch {
             let creation =
                 writes.find_map(|(place, op)| op.creation().map(|(parent, index)| (place.clone(), parent, index)));
 
+            // With `Sweep::Nested`, a write to JSON also drops what is left of removed containers there.
             let done = planned.and_then(|planned| {
                 let applied = planned.apply_reporting(losses, root, &shape, stamp, Sweep::Nested);
                 applied.map_err(|error| Refusal { place: path.iter().rev().cloned().collect(), ..error.into() })

@@ -92,6 +92,8 @@ impl Api {
                 // First erase what the document itself still hides, and then what only its versions have.
                 let shape = schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?;
                 let kept = Arc::new(OnceLock::new());
+
+                // This does no work on the versions. It only reserves the memory for both steps.
                 let _memory = history.with_memory(TO_COMPARE, |_, memory| Ok::<_, Reply>(memory)).await?;
                 erase_hidden_data(
                     guest,
@@ -153,6 +155,9 @@ impl Api {
             let adopt = async move {
                 Arc::clone(&session.node.core).change(|replica, now| {
                     replica.set_quota(quota);
+
+                    // This takes the state only if the document does not exist yet. If it has this very state, the
+                    // request is a repetition, and succeeds without a change.
                     let adopted = replica.begin_as(state, now, exists, |why| Reply::problem(409, "conflict", why));
                     session.inner.note_all_written(replica);
                     adopted
@@ -272,8 +277,12 @@ async fn erase_hidden_data(
                 return Ok(Reply::DONE);
             }
             session.node.core.read(|replica| check_weight(replica.data::<Document>(), &DotSet::new()))?;
+
+            // A path is meant if it begins with `below`.
             let is_meant = |path: &[Step]| path.iter().map(json::step).take(below.len()).eq(below.iter().cloned());
             let written = write.run(session, Level::eventual(), |root, _| {
+                // Remove what was written into items during their removal, wherever it lies. Then remove all else at
+                // the meant paths that a reader with this shape does not see, such as overruled values.
                 root.sweep_hidden();
                 kept.get_or_init(|| root.erase_hidden(&shape, &is_meant));
                 Ok(())

@@ -240,6 +240,8 @@ fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Re
     create_folder(folder)?;
     let entries = replayed(remains)?.loaded().live().len() as usize;
     let set_aside = free_name(&folder.join(document.to_string()))?;
+
+    // Fill a new SQLite store under a temporary name. It gets its real name only once it is complete.
     let (new, ()) = file::make(&set_aside, folder, |connection| {
         let mut aside = Tables::write(connection)?;
         aside.create(document, remains, Trust::COPIED)?;

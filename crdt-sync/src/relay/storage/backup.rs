@@ -181,6 +181,8 @@ impl RelayConfig {
                     match copy(from, &mut backup, document).map_err(at(to))? {
                         Ok(has_damaged_versions) => damaged_versions.extend(has_damaged_versions.then_some(document)),
                         Err(fault) => {
+                            // Record a fault of this one document. `of_document` drops the fault if the document was
+                            // deleted meanwhile, and fails if other documents would fare no better.
                             unread.extend(from.of_document(fault)?.map(|fault| (document, at(store.path())(fault))));
                         }
                     }
@@ -368,11 +370,15 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
     let mut rebuilt = Rebuilt { copied: 0, lost: None, damaged: Vec::new(), set_aside: free_name(path)? };
     let (new, ()) = file::make(path, path, |connection| {
         let old = file::connect_to_damaged(path)?;
-        let had = Tables::read(&old).map(|old| old.state.documents).ok();
+        let count_before = Tables::read(&old).map(|old| old.state.documents).ok();
         let (old, mut new) = (Tables::of_damaged(&old)?, Tables::write(connection)?);
+
+        // The *tails* are each document's newest entries, which lie in a journal that all share. A lost row there does
+        // not stop the rebuild.
         let (tails, _) = old.tails();
 
-        // Copy each document of which any trace is left. Errors that are no damage stop the rebuild.
+        // Copy each document that any readable row names. Errors that are no damage stop the rebuild: data of a newer
+        // release (`Foreign`), or a failure to read.
         for document in old.traces(&tails) {
             let content = match old.replay(document, &tails) {
                 Ok(replay) => replay.content(),
@@ -388,7 +394,8 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
                 .write(&mut new, document)?;
         }
 
-        // Keep the deletions, and the webhooks that are still due.
+        // Keep the deletions, except of documents that were just copied (they have a `head`). Also keep the webhooks
+        // that are still due.
         old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {
             None => new.tombstone(document, None),
             Some(_) => Ok(()),
@@ -398,7 +405,7 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
         }
 
         rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();
-        rebuilt.lost = had.map(|had| had.saturating_sub(new.state.documents) as usize);
+        rebuilt.lost = count_before.map(|count| count.saturating_sub(new.state.documents) as usize);
         new.commit()
     })?;
 

@@ -35,6 +35,8 @@ impl Catalog<'_> {
             sets.apply(Entry::of(Batch { received, withdrawn, frontier, ..Batch::default() }));
             Ok(())
         };
+
+        // A document is stored if it has a *head*, its row of metadata. `Foreign` means that a newer release wrote it.
         let head = self.store.head(document);
         match head.and_then(|head| head.map(|_| self.store.scan(document, self.tails, &mut take)).transpose()) {
             Ok(found) => Ok(found.map(|()| sets.loaded()).map(|loaded| (loaded.received, loaded.frontier))),

@@ -80,9 +80,11 @@ impl RelayConfig {
 pub(crate) fn write_file(folder: &Path, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
     create_folder(folder)?;
     let new = folder.join(format!("{name}.new"));
-    // It appears as a whole, or a crash could leave half of it.
+    // A crash may have left the temporary file behind.
     let _ = fs::remove_file(&new);
     let mut file = create_private(&new, folder)?;
+
+    // If all users may write to the folder, its owner does not tell who runs the relay. Then all may read the file.
     share_in_public_folder(&file, folder);
     writeln!(file, "{line}")?;
     file.sync_all()?;

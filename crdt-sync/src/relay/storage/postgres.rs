@@ -246,11 +246,14 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
         // A connection may have gone silent, so the first attempt gets only a third of the lease. That leaves time for
         // a retry, which gets the usual time limit.
         let fault = match lease.renew(owned, (!has_missed).then_some(lease.database.lease / 3)) {
+            // The lease was renewed.
             Ok(None) => {
                 renewed = Instant::now();
                 has_missed = false;
                 continue;
             }
+
+            // The database says that the lease is gone.
             Ok(Some(why)) => io::Error::other(why).into(),
             Err(fault) if has_missed && renewed.elapsed() >= lease.database.lease => fault,
             Err(error) => {
@@ -261,6 +264,7 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
             }
         };
 
+        // This closes the queue, so the next round ends the thread.
         if !queue.read(|queue| queue.is_closed) {
             writer::fail(queue, Vec::new(), &fault);
         }

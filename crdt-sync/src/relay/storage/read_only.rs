@@ -66,7 +66,8 @@ impl Fallback {
             return Ok(Arc::clone(&current.backend));
         }
 
-        // The lock is not kept, so that commands can delete the documents which the failed writer had open.
+        // Fail if another relay has the store. The lock is not kept, so that commands can delete the documents which
+        // the failed writer had open.
         drop(file::lock(path)?);
         let open = || Sqlite::open_to_read(path);
         // Even a reader may have to make the index of the write-ahead log.

@@ -162,10 +162,12 @@ impl Repository {
             Some(open) => Ok(Arc::clone(open)),
             None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
             None => {
-                // The writer may need more room than the check does.
+                // Opening the store for writing can still find the disk full after `check_room` has passed, so both
+                // failures lead to the read-only mode.
                 let open = |()| Sqlite::open(&self.path, Host::Relay, Arc::clone(&self.overwrites));
                 let opened = match check_room(&self.path).map_err(StorageFault::from).and_then(open) {
                     Err(fault @ StorageFault::Io(_)) if self.path.exists() => {
+                        // The read-only backend may spend the reserve only while no deletion does.
                         let alone = self.deleting.try_lock();
                         return self.fallback.start(&self.path, &fault, alone.is_ok());
                     }
@@ -270,6 +272,7 @@ impl Repository {
     pub(crate) fn migrate(&self, document: ScopeId) -> Result<(), StorageError> {
         let files = Files::of(&self.folder, document);
         if self.unmigrated.read(|all| all.contains(&document)) || files.is_unmigrated() {
+            // Check again under the lock, as another thread may have migrated the file meanwhile.
             let _alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
             if files.is_unmigrated() {
                 files.migrate(&*self.with_path(self.backend())?)?;
@@ -340,6 +343,8 @@ impl Repository {
         self.migrate(document)?;
         let tenure = self.own(document)?;
         let mut read_only = None;
+
+        // `ask` skips this if there is no store yet. `storage` is `None` then, as for any document that is not stored.
         let storage = self.ask(|_| {
             let backend = self.backend_of(tenure.as_ref())?;
             read_only = self.fallback.mark_document(&backend, document);
@@ -475,6 +480,8 @@ impl Store {
             return self.confirm(done);
         }
 
+        // Add new idempotency keys to the batches, and collect what is stored beside them: a new document's name, and
+        // the webhook about a change.
         let metadata = self.metadata.write(&mut batches, self.storage.is_none());
         if let Some(storage) = &mut self.storage {
             return storage.commit(batches, metadata, done);

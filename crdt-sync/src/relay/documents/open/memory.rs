@@ -90,7 +90,8 @@ impl Guest {
     pub(crate) async fn room_to_grow(&self, bytes: usize) -> Result<Option<Holding>, Shortage> {
         let Some(budget) = self.charge().budget() else { return Ok(None) };
 
-        // Upper bounds must not fill the account, as input that arrives then is refused without a wait.
+        // `grown` is only an upper bound. Replace it by the real size before it fills the account, as input that
+        // arrives at a full account is refused without a wait.
         if self.charge().sizes().grown > budget.document_max() / UNWEIGHED_PART {
             self.statistics.weigh_now(&self.node).await;
         }
@@ -109,6 +110,7 @@ impl OpenDocuments {
     /// documents again, then closing unused ones, then putting others to sleep.
     pub(crate) async fn make_room(self, budget: Budget) {
         loop {
+            // After each means, `excess` gives the bytes that documents still have to free to reach the target.
             let target = budget.shortage().await;
             self.0.weigh_grown().await;
             self.0.close_unused_for(budget.excess(target)).await;
@@ -140,7 +142,7 @@ impl Table {
         }
 
         let now = Instant::now();
-        let mut left = Vec::new();
+        let mut candidates = Vec::new();
         let mut chosen = Vec::new();
         for (document, slot) in self.all() {
             let Ok(locked) = slot.0.try_lock() else { continue };
@@ -148,13 +150,13 @@ impl Table {
                 let Sizes { weighed, staged, .. } = opened.statistics.charge.sizes();
                 // Closing a sleeping one would load it, and free little.
                 if !opened.node.core.is_asleep() {
-                    left.push((opened.left.unwrap_or(now), document, weighed + staged));
+                    candidates.push((opened.left.unwrap_or(now), document, weighed + staged));
                 }
             }
         }
 
-        left.sort_unstable();
-        for (_, document, size) in left {
+        candidates.sort_unstable();
+        for (_, document, size) in candidates {
             if bytes > 0 {
                 bytes = bytes.saturating_sub(size);
                 chosen.push(document);
@@ -172,12 +174,12 @@ impl Table {
     /// Closes a document that was chosen to free memory, unless it has got a guest or unsent edits since, or its slot
     /// is locked.
     async fn close_if_still_unused(self: Arc<Self>, document: ScopeId) {
-        // The lock is held until the store is free for the next one.
+        // Hold the slot's lock until the store is closed, so that nobody opens the document before that.
         if let Some(slot) = self.slots(|slots| slots.as_ref()?.get(&document).cloned())
             && let Ok(mut opened) = slot.0.try_lock()
-            && let Some(left) = opened.take_if(|opened| opened.is_unused() && !opened.has_unsent())
+            && let Some(unused) = opened.take_if(|opened| opened.is_unused() && !opened.has_unsent())
         {
-            drop(close_document(left).await);
+            drop(close_document(unused).await);
         }
         self.forget_empty(document);
     }

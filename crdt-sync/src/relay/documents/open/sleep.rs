@@ -48,10 +48,10 @@ impl Loader {
         after: SleepAfter,
         statistics: Statistics,
     ) -> Arc<Self> {
-        let weighed = statistics.clone();
+        let for_idle_time = statistics.clone();
         let idle_time = move || {
             let ms = after.load(Ordering::Relaxed);
-            let factor = (weighed.known().bytes / QUICK_LOAD_BYTES).max(1) as u64;
+            let factor = (for_idle_time.known().bytes / QUICK_LOAD_BYTES).max(1) as u64;
             (ms > 0).then(|| Duration::from_millis(ms.saturating_mul(factor)))
         };
 
@@ -73,7 +73,7 @@ impl Loader {
         let core = self.core.upgrade().ok_or(NodeError::Closed)?;
         let _awake = core.hold_awake();
         match self.admission.as_ref().filter(|_| core.is_asleep()) {
-            // In a box, as each connection would else keep room for it.
+            // Box this large future, or the future of every connection would have to keep room for it.
             Some(admission) => Box::pin(self.admit_and_wake(&core, admission)).await,
             None => core.keep_awake().await.map(Some),
         }
@@ -87,7 +87,8 @@ impl Loader {
         let _turn = self.turn.lock().await;
         let mut loading = None;
         if core.is_asleep() {
-            // It was weighed when it fell asleep, so the store need not be read to find its size.
+            // It was weighed when it fell asleep, so the store need not be read to find its size. The admission takes
+            // the size of the data alone, and adds that of an empty node itself.
             let size = self.statistics.known().bytes.saturating_sub(EMPTY_BYTES);
             loading = admission.admit(self.document, Some(size), since).await?;
             if loading.is_none() {
@@ -162,6 +163,7 @@ impl Table {
         let mut awake: Vec<_> = self.all().into_iter().filter_map(candidate).collect();
         awake.sort_unstable_by_key(|((since, _), _)| *since);
 
+        // `fall_asleep` only asks. It returns false for a document that has been too busy to follow an earlier request.
         for ((_, freed), core) in awake {
             if bytes > 0 && core.fall_asleep() {
                 bytes = bytes.saturating_sub(freed);

@@ -89,12 +89,12 @@ impl VersionHistory {
         node: &RelayNode,
     ) -> Arc<Self> {
         let all = Arc::clone(all);
-        let found = all.pause().and_then(|_| {
+        let encoded = all.pause().and_then(|_| {
             node.core.read(|replica| {
                 (replica.data::<Document>().live_len() > 0).then(|| (now_ms(), replica.data::<Document>().encode()))
             })
         });
-        let at_opening = found.map(|(time_ms, bytes)| {
+        let at_opening = encoded.map(|(time_ms, bytes)| {
             let memory = all.budget.charge_resident(bytes.capacity());
             StateAtOpening { time_ms, bytes, _memory: memory }
         });
@@ -299,6 +299,9 @@ impl VersionStore {
     /// has, and their ids (dots) could then be given to other edits.
     pub(crate) fn durable_state(&self) -> Result<State, Trouble> {
         let core = &self.node.core;
+
+        // The ticket stands for the write to the store that covers all edits so far. `reach` waits until that is
+        // durable.
         let (state, ticket) = core.ask(|replica, _, now| {
             replica.flush(now);
             (replica.data::<Document>().clone(), replica.shown_with())
@@ -310,7 +313,8 @@ impl VersionStore {
     /// Reads the versions from the store. Unnamed ones that are too old are dropped, and the rest is written back.
     pub(crate) fn read(&self) -> Result<Saved, Trouble> {
         let mut saved = load(&*self.repository.backend_of(self.tenure.as_ref())?, self.document)?.unwrap_or_default();
-        // Age counts from the next version: the first edit after a long rest must leave a way back.
+        // A version's age counts from the time of the version after it. Otherwise all versions would expire during a
+        // long rest, and the first edit after that could not be undone.
         let expired: Vec<u64> = saved
             .versions()
             .zip(saved.versions().skip(1))
@@ -342,19 +346,19 @@ impl VersionStore {
 
         let newest = |saved: &Saved| saved.versions().last().map(|version| version.id);
         let mut saved = self.read()?;
-        let before = newest(&saved);
+        let newest_before = newest(&saved);
 
-        // The first save also keeps the state from before the first edit.
+        // The first save also keeps the state from before the first edit, unless that has the same entries (`live`).
         if let Some(StateAtOpening { time_ms, bytes, .. }) = &self.at_opening
-            && let Ok(found) = State::decode_within(bytes, own_limits())
-            && found.live() != state.live()
+            && let Ok(opening_state) = State::decode_within(bytes, own_limits())
+            && opening_state.live() != state.live()
         {
             // If it does not fit, the present state still may.
-            let _ = self.add(&mut saved, &found, None, *time_ms);
+            let _ = self.add(&mut saved, &opening_state, None, *time_ms);
         }
 
         self.add(&mut saved, state, name, now_ms())?;
-        if newest(&saved) != before {
+        if newest(&saved) != newest_before {
             self.write(&saved)?;
         }
 

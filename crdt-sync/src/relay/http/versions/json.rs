@@ -22,13 +22,13 @@ pub(super) fn authors(document: &Document) -> Authors<Value> {
 /// `authors` tells which user made which edits.
 pub(super) fn versions(saved: &Saved, authors: &Authors<Value>) -> Vec<Json> {
     let mut all = Vec::new();
-    let mut before = &DotSet::new();
+    let mut seen_before = &DotSet::new();
     for Version { id, name, time_ms, summary, .. } in saved.versions() {
-        let users = authors.among(&summary.seen.difference(before));
+        let users = authors.among(&summary.seen.difference(seen_before));
         let users: Json = users.into_iter().map(Value::to_json).filter(Json::is_string).collect();
         let time = timestamp(UNIX_EPOCH + Duration::from_millis(*time_ms));
         all.push(json!({ "id": id, "name": name, "time": time, "authors": users }));
-        before = &summary.seen;
+        seen_before = &summary.seen;
     }
     all
 }
@@ -41,6 +41,8 @@ pub(super) fn step(step: &Step) -> Json {
 fn path(path: &Path) -> Option<Json> {
     let ours = [AUTHORS, Document::VOTERS, Migration::FIELD];
     let is_ours = matches!(path.first(), Some(Step::Field(name)) if ours.contains(&name.as_str()));
+
+    // Inside a `WholeJson`, the stored path has internal steps. `place_of` gives the path that a reader sees.
     (!is_ours).then(|| WholeJson::place_of(path).iter().map(step).collect())
 }
 

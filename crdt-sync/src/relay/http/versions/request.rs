@@ -152,16 +152,20 @@ pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -
     let encode = admit(&call, query, body, READ, wish).await?.request;
     let name = name.ok_or_else(|| Reply::bad("`name` is missing"))?;
     let mut caller = call.caller()?;
-    let id = ScopeId::named(&name);
-    let pass = caller.for_document(id, Some(&name)).await?;
+    let new_document = ScopeId::named(&name);
+    let pass = caller.for_document(new_document, Some(&name)).await?;
     if pass.access == Access::Read {
         return Err(forbidden("this token may not write the new document"));
     }
 
-    caller.count(id, &pass, true).await?;
+    // The fork counts as the creation of a document, and its state as an edit: `afford` waits for the rate limit.
+    caller.count(new_document, &pass, true).await?;
     let state = call.api().handle_document_request(encode).await.into_base64()?;
     caller.afford(state.len()).await;
-    Ok(call.api().handle_document_request(DocumentRequest::new(id, Some(name), &pass, Action::Adopt { state })).await)
+    Ok(call
+        .api()
+        .handle_document_request(DocumentRequest::new(new_document, Some(name), &pass, Action::Adopt { state }))
+        .await)
 }
 
 /// A request that may be carried out, with what it holds until then.

@@ -162,10 +162,13 @@ impl Lease {
     fn refresh_others(&self, pool: &Pool) -> Stored<()> {
         let rows = pool.query(OTHERS, vec![value(self.id, Type::INT8)])?;
         let mut others = self.others();
-        let mut known = std::mem::take(&mut *others);
+        let mut earlier = std::mem::take(&mut *others);
         for row in &rows {
             let id = column(row, 0)?;
-            let (missed, alive) = known.remove(&id).map(|(member, alive)| (member.missed, alive)).unwrap_or_default();
+
+            // A relay that is still there keeps the time when it was last out of reach, and the sender that shows it
+            // alive. The senders that remain in `earlier` are dropped at the end.
+            let (missed, alive) = earlier.remove(&id).map(|(member, alive)| (member.missed, alive)).unwrap_or_default();
             let room = column::<i64>(row, 3)?.cast_unsigned();
             others.insert(
                 id,

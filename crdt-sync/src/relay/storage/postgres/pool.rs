@@ -171,6 +171,7 @@ impl Pool {
             values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
         let answer = timeout(self.within, session.query(&settings, sql, &values)).await;
         let rows = match answer {
+            // A write that a synchronous standby may lack is in doubt, although the server has answered.
             Ok(Ok(rows)) => session.check_replicated().map(|()| rows).map_err(Failure::Late),
             Ok(Err(error)) if is_refusal(&error) => Err(Failure::Refused(explain(&error))),
             Ok(Err(error)) => {

@@ -46,6 +46,8 @@ impl Tables {
             (true, false) => "select (select length(bytes) from crdt_versions where document = $1), false",
             (_, true) => SIZE,
         };
+
+        // The row has the size of the versions, if they are there, and whether the document is listed as having some.
         let row = self.0.one(sql, vec![id(document)])?;
         let Some(size) = column::<Option<i32>>(&row, 0)? else {
             return if column(&row, 1)? { Err(damaged_versions(document)) } else { Ok(None) };
@@ -85,6 +87,8 @@ impl Postgres {
                 fault
             }
         });
+
+        // `WRITE` returns no row if the lease has ended, or if the document is not owned under it.
         if written?.is_empty() { Err(StorageFault::InUse) } else { Ok(()) }
     }
 }

@@ -275,11 +275,14 @@ fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Result<Vec<Row>, Unwri
 /// its epoch.
 fn outcome(queue: &Watch<Queue>, lease: &Lease, job: &Job, row: &Row) -> Stored<Outcome> {
     let owner = column(row, 0)?;
+
+    // Pin no document that another relay owns, or that this job has given up.
     if owner != lease.id || job.change.kind == Kind::Disown {
         return Ok(Outcome::Refused { owner });
     }
 
-    // Nobody may keep the pin, so the next sweep has to look at this document.
+    // The job's caller may drop the pin without using it. So the next sweep has to check whether the document is still
+    // needed.
     let pin = queue.update(|queue| {
         queue.unpinned.insert(job.document);
         Arc::clone(queue.owned.entry(job.document).or_default())
