@@ -192,6 +192,7 @@ impl<S: Model> Repairs<S> {
     /// `was_cut` says that the repair was interrupted. It has then left its entries in the stage, even if it was no
     /// transfer.
     pub(crate) fn discard(&mut self, peer: PeerId, was_cut: bool, out: &mut Vec<RepairAction<S>>) {
+        // `needs_stage` says that a transfer from this peer has begun, and was not merged yet.
         let has_staged = self.links.get_mut(&peer).is_some_and(|link| core::mem::take(&mut link.needs_stage));
         if (has_staged || was_cut) && !self.is_stage_needed() {
             self.clear_stage(out);
@@ -224,9 +225,10 @@ impl<S: Model> Repairs<S> {
         self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
     }
 
-    /// Takes the dots that the peer had received before the open repair, by which the merge finds conflicts. They are
-    /// noted only for a reply whose commit also counts the edits from here as received. Otherwise this returns `None`,
-    /// and the commit's own received dots will do.
+    /// Takes the dots that the peer had received before the open repair. The merge needs them to find the edits from
+    /// here that the peer did not know, and so the conflicts. They are noted only for a reply without a summary, whose
+    /// commit also lists the edits from here as received. For any other commit this returns `None`, and the commit's
+    /// own received dots will do.
     pub(crate) fn take_had(&mut self, peer: PeerId) -> Option<DotSet> {
         let (repair, had) = self.links.get_mut(&peer)?.had.take()?;
         self.open.get(&peer).is_some_and(|open| open.id == repair).then_some(had)
@@ -369,8 +371,12 @@ impl<S: Model> Repairs<S> {
         now: Steady,
     ) -> bool {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
+
+        // As in `handle_hello`, decline a Hello that repeats a finished repair, comes during a pause, or comes too
+        // often.
         let is_admitted = !link.is_over(hello.repair) && !link.is_resting(now) && link.hellos.admits(now);
         if is_admitted {
+            // Both sides have `received`, so later summaries may leave those dots out.
             link.agree(hello.received_hash, received.clone());
             link.end(hello.repair);
             link.succeed();

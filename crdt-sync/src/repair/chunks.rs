@@ -52,8 +52,10 @@ impl Chunker {
     pub(super) fn next<S: Model>(&mut self, room: usize, view: &View<'_, S>) -> Option<(S::Delta, usize)> {
         let limits = &view.config.limits;
         let count_max = ENTRIES_MAX.min(limits.frame_entries_max);
-        let mut is_first = self.count == 0;
-        if is_first {
+
+        // Only for the first chunk are larger counts tried before it is sent, and only until one is too large.
+        let mut is_probing = self.count == 0;
+        if is_probing {
             self.count = FIRST.min(count_max);
         }
 
@@ -66,17 +68,18 @@ impl Chunker {
             if bytes > room.max(self.stretched_room) && count > 1 {
                 self.count = count / 2;
                 self.frames_until_growth = FRAMES_UNTIL_GROWTH;
-                is_first = false;
+                is_probing = false;
                 continue;
             }
 
             // The first guess is low on purpose. Raise it before anything is sent.
-            if is_first && count < count_max.min(self.left) {
+            if is_probing && count < count_max.min(self.left) {
                 self.count = count_max.min(count * FIRST);
                 continue;
             }
 
-            // The chunk is accepted. If a single entry exceeds a frame, allow for more beside it next time.
+            // The chunk is accepted. If a single entry exceeds a frame, the next ones may share its long key. Then
+            // stretch the room to its size and half a frame more, so that the key is sent once for several of them.
             self.skip(count);
             if bytes <= view.frame_bytes_max {
                 self.stretched_room = 0;
@@ -84,7 +87,8 @@ impl Chunker {
                 self.stretched_room = (bytes + room / 2).min(limits.frame_bytes_max / 4 * 3);
             }
 
-            // Guess the count for the next chunk.
+            // Guess the count for the next chunk: twice as many if this one was at most half full, or if no trial has
+            // been too large lately.
             self.frames_until_growth = self.frames_until_growth.saturating_sub(1);
             let are_tiny = bytes as u64 <= TINY_BYTES * count;
             let grown = if self.frames_until_growth == 0 || bytes <= room / 2 { 2 * count } else { count };
@@ -114,6 +118,7 @@ impl Chunker {
     fn skip(&mut self, mut count: u64) {
         self.left -= count;
         while let Some((replica, first, last)) = self.runs.pop() {
+            // The run has `last - first + 1` dots. If some of them remain, put those back.
             if count <= last - first {
                 return self.runs.push((replica, first + count, last));
             }

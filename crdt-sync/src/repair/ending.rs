@@ -37,8 +37,9 @@ impl<S: Model> Repairs<S> {
                 }
                 out.push(RepairAction::Ended { peer, tier });
 
-                // Drop the staged entries that are in the state by now. But not while a transfer waits to be merged:
-                // that of a whole state also brings entries that are here.
+                // Drop the staged entries that are in the state by now, but not while a transfer waits to be merged. A
+                // transfer of a whole state also brings entries that are here already, and the repair that merges it
+                // expects them in the stage.
                 if !self.is_stage_needed() {
                     self.staged.drop_seen(view.state.seen(), out);
                 }
@@ -65,7 +66,8 @@ impl<S: Model> Repairs<S> {
                 let bytes_received = exchange.bytes_received;
                 let is_staged = self.give_up(peer, exchange, view, out);
                 match reason {
-                    // A large repair comes in parts. The next one inherits the slot, and the figures that show it slow.
+                    // A large repair comes in parts, so open another for the next part. It inherits the slot, and also
+                    // the start time and the byte count, by which a slow peer can lose that slot.
                     CancelReason::Partial if is_staged => {
                         self.send_hello(peer, has_slot, view, out);
                         if let Some(next) = self.open.get_mut(&peer) {
@@ -87,8 +89,9 @@ impl<S: Model> Repairs<S> {
                 out.push(RepairAction::Send(peer, Message::Cancel { repair, reason }));
                 out.push(RepairAction::Ended { peer, tier: None });
 
-                // Retry with the whole state, unless that has just failed. The sketch may have decoded wrongly, so
-                // later ones use another key. A salt of 0 would mean the usual one.
+                // A checksum was wrong. Retry with the whole state, unless that has just failed. The sketch may have
+                // decoded wrongly, so later sketches hash with another key, salted by this repair's id. `| 1` avoids
+                // the salt 0, which means the usual key.
                 self.with_context(peer, view, out, |cx| {
                     cx.link.salt = repair.0 | 1;
                     cx.link.min_plan = if was_whole { Plan::Ask } else { Plan::Whole };

@@ -165,6 +165,8 @@ impl<S: Model> Exchange<S> {
             hello_had_summary: false,
         };
         let mut exchange = Self::new(id, snapshot, phase, cx);
+
+        // The link has this limit only for a Hello that leaves before the peer has named its own limits.
         let summary = match cx.link.first_summary_bytes_max.take() {
             _ if without_summary => None,
             Some(bytes_max) => exchange.first_summary(bytes_max, cx),
@@ -183,6 +185,9 @@ impl<S: Model> Exchange<S> {
     /// do, this answers with Same at once.
     pub(super) fn on_hello(hello: &Hello, cx: &mut Context<'_, '_, S>) -> (Self, Comparison) {
         let exchange = Self::new(hello.repair, Snapshot::now(cx.view), Phase::AwaitingSummary, cx);
+
+        // Compare from the cheapest hash to the most costly: the received dots, the live dots, and the data itself. A
+        // peer that asks for the whole state gets it even if all of them match.
         let same_dots = hello.received_hash == exchange.snapshot.received_hash;
         let same_state = same_dots && hello.state_hash == exchange.snapshot.sum;
         let content_differs = hello.content_hash.is_some_and(|theirs| same_state && cx.has_other_content(theirs));
@@ -232,10 +237,11 @@ impl<S: Model> Exchange<S> {
         }
 
         // A summary may leave out a base and the dots of retired replicas. It is useless unless both are known here.
-        let base = |hash| cx.link.agreed(hash);
+        let find_base = |hash| cx.link.agreed(hash);
         let (summary, base_dots) = match hello.summary {
             Some(summary) if !PeerSnapshot::is_readable(&summary, &self.snapshot) => (None, None),
-            Some(summary) => match summary.base.map(base) {
+            Some(summary) => match summary.base.map(find_base) {
+                // The summary names a base that is not remembered here.
                 Some(None) => (None, None),
                 base_dots => (Some(summary), base_dots.flatten()),
             },
@@ -308,6 +314,7 @@ impl<S: Model> Exchange<S> {
             (_, Message::Cancel { reason, .. }) => return Step::CancelledByPeer(*reason),
             (Phase::Uploading(upload), _) => return upload.handle(message, cx),
             (Phase::Downloading(download), _) => return download.handle(message, bytes, &self.snapshot.seen, cx),
+            // The peer offers a transfer in place of its half, and the link supports transfers (`is_paced`).
             (
                 Phase::Opened { .. } | Phase::Answered { .. },
                 Message::Transfer(_, TransferMessage::Offer { total, .. }),
@@ -392,6 +399,9 @@ impl<S: Model> Exchange<S> {
             if core::mem::replace(is_hello_repeated, true) {
                 return Ok(false);
             }
+
+            // The peer may have failed to read the first summary. So this one names no base, and lists the retired
+            // replicas.
             self.snapshot = Arc::new(Snapshot::now(cx.view));
             let summary = self.summary(cx.link.min_plan, None, false, cx);
             let hello = self.hello(Some(summary), None, cx);
@@ -428,6 +438,8 @@ impl<S: Model> Exchange<S> {
     /// Sends Done, and records that both sides have received `joined`.
     fn end(&mut self, joined: &DotSet, check: u64, tier: RepairTier, cx: &mut Context<'_, '_, S>) -> Step {
         cx.send(Message::Done { repair: self.id, check });
+
+        // `set` hashes the dots. Later summaries name this base by that hash.
         cx.link.agree(cx.view.sketch.key().set(joined), joined.clone());
         cx.report_peer_has(joined);
         Step::End(Some(tier))
@@ -437,7 +449,8 @@ impl<S: Model> Exchange<S> {
     fn on_same(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         let Phase::Opened { hello_had_summary, .. } = &self.phase else { return Step::Continue };
 
-        // The peer has compared the tables of retired replicas only if the Hello had a summary.
+        // The peer has compared the tables of retired replicas only if the Hello had a summary. `retired.1` is the
+        // table's hash.
         if *hello_had_summary {
             cx.out.push(RepairAction::SameTable { peer: cx.peer, retired: self.snapshot.retired.1 });
         }

@@ -29,6 +29,8 @@ impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
     pub(super) fn listed(&self, dots: &DotSet, beside: &[&DotSet]) -> DotSet {
         let varint_bytes = |number: u64| (number | 1).ilog2() as usize / 7 + 1;
         let mut listed = DotSet::new();
+
+        // This is a set of the replicas that the message has named so far, with one placeholder dot for each.
         let mut named = DotSet::new();
         let mut bytes = 0;
 
@@ -38,9 +40,9 @@ impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
             for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {
                 // A run takes two varints: the gap since the replica's previous run, and its length. A replica's first
                 // run in a set adds its index, and its first in the message also its id.
-                let before = listed.last(replica);
-                bytes += varint_bytes(first - before) + varint_bytes(last - first);
-                if before == 0 {
+                let previous_end = listed.last(replica);
+                bytes += varint_bytes(first - previous_end) + varint_bytes(last - first);
+                if previous_end == 0 {
                     bytes += INDEX_BYTES + ID_BYTES * usize::from(named.insert_run(replica, 1, 1));
                 }
                 if bytes > self.room() {

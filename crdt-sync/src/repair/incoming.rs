@@ -155,6 +155,8 @@ impl<S: Model> Incoming<S> {
         if from.saturating_add(cells.len()) > CELLS_MAX {
             return Err(CancelReason::TooLarge);
         }
+
+        // Parts may overlap, so the check above does not bound those that wait behind a gap.
         if self.early_cell_count + cells.len() > CELLS_MAX || self.early_parts.len() >= EARLY_PARTS_MAX {
             return Err(CancelReason::TooLarge);
         }
@@ -212,7 +214,8 @@ impl<S: Model> Incoming<S> {
 
         let Some(theirs) = &self.theirs else { return true };
 
-        // The peer's live dots that bring no entry are common ones, and the evidence has to cover them.
+        // The peer's live dots that bring no entry are common ones, and the evidence has to cover them: a set must have
+        // as many dots, and a sketch must have all cells that were requested.
         let live_common = theirs.live_count.saturating_sub(finish.entry_count);
         match theirs.plan {
             _ if self.live.is_some() => self.arrived.live >= live_common,
@@ -264,15 +267,16 @@ impl<S: Model> Incoming<S> {
             Err(reason) => return Outcome::Broken(reason),
         };
 
-        // The entries must be ones that the peer has seen and this side has not. A whole state assumes nothing here.
+        // The entries must be ones that the peer has seen and this side has not. A whole state is sent as if this side
+        // had seen nothing. The peer's other live dots are common ones.
         let nothing = DotSet::new();
-        let known = if theirs.plan == Plan::Whole { &nothing } else { &snapshot.seen };
-        let is_consistent = dots.is_subset(&theirs.seen) && dots.intersection(known).is_empty();
+        let assumed_seen = if theirs.plan == Plan::Whole { &nothing } else { &snapshot.seen };
+        let is_consistent = dots.is_subset(&theirs.seen) && dots.intersection(assumed_seen).is_empty();
         let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count).filter(|_| is_consistent) else {
             return Outcome::Broken(CancelReason::OutOfTurn);
         };
 
-        let common = known.intersection(&theirs.seen);
+        let common = assumed_seen.intersection(&theirs.seen);
         let difference = match self.compare_live(theirs, &common, live_common, snapshot, view) {
             Ok(difference) => difference,
             Err(outcome) => return outcome,
@@ -293,7 +297,7 @@ impl<S: Model> Incoming<S> {
 
         // Two kinds of dots are retired: those that only the peer has seen and that came without an entry, and common
         // ones that are live only here.
-        let mut retired = theirs.seen.difference(known).difference(&dots);
+        let mut retired = theirs.seen.difference(assumed_seen).difference(&dots);
         retired.union_with(&difference.only_mine);
         let kept = stage.take(&finish.kept, &retired, view);
         let entries = take_delta::<S>(&mut self.entries);
@@ -324,8 +328,8 @@ impl<S: Model> Incoming<S> {
         }
 
         let key = view.sketch.key();
-        let outside = view.state.live_outside(common);
-        let sum_here = view.sketch.sum().wrapping_sub(key.sum(&outside));
+        let live_not_common = view.state.live_outside(common);
+        let sum_here = view.sketch.sum().wrapping_sub(key.sum(&live_not_common));
 
         // The peer sends the set if that was its plan, and also after a sketch that did not decode.
         if let Some(live) = &self.live {
@@ -335,15 +339,15 @@ impl<S: Model> Incoming<S> {
             if live.len() > live_common || !live.is_subset(common) {
                 return Err(Outcome::Broken(CancelReason::OutOfTurn));
             }
-            let here = view.state.live().difference(&outside);
-            return Ok(LiveDifference::of(&here, live, sum_here));
+            let live_here = view.state.live().difference(&live_not_common);
+            return Ok(LiveDifference::of(&live_here, live, sum_here));
         }
 
         if theirs.plan == Plan::LiveSet {
             return Err(Outcome::Wait);
         }
 
-        let here = view.state.live_len() as u64 - outside.len();
+        let live_here_count = view.state.live_len() as u64 - live_not_common.len();
         let cell_count = self.cells.len();
         let alphabet = Alphabet::of(common).ok_or(Outcome::Broken(CancelReason::OutOfTurn))?;
         let salted_key = key.salted(theirs.sketch_key);
@@ -352,26 +356,29 @@ impl<S: Model> Incoming<S> {
             count: (target - cell_count).min(view.config.limits.window_cells_max),
         };
 
-        // A sketch of edges holds the ends of runs of live dots instead of each dot.
+        // A sketch of edges holds the ends of runs of live dots instead of each dot. `edges::read` decodes the peer's
+        // live dots from it. If that fails, wait for the requested cells, or else request more.
         if theirs.plan == Plan::Edges {
-            let here = view.state.live().difference(&outside);
-            return match edges::read(&self.cells, &here, &alphabet.with_edges(), salted_key) {
+            let live_here = view.state.live().difference(&live_not_common);
+            return match edges::read(&self.cells, &live_here, &alphabet.with_edges(), salted_key) {
                 Some(live) if live.is_subset(common) && live.len() == live_common => {
-                    Ok(LiveDifference::of(&here, &live, sum_here))
+                    Ok(LiveDifference::of(&live_here, &live, sum_here))
                 }
                 _ if cell_count < self.cells_requested => Err(Outcome::Wait),
-                _ => Err(request_more(later_edges(cell_count, &here, live_common))),
+                _ => Err(request_more(later_edges(cell_count, &live_here, live_common))),
             };
         }
 
-        // Equal dots cancel out when the sketches are subtracted. The rest must agree with the peer's count.
-        let mut cells =
-            view.sketch.first(cell_count, &outside, &alphabet, salted_key, || view.state.live().difference(&outside));
+        // Subtract the peer's cells from as many cells of the same sketch here. Equal dots cancel out, and `peel`
+        // decodes the rest if the cells are enough. The result must agree with the peer's count.
+        let mut cells = view.sketch.first(cell_count, &live_not_common, &alphabet, salted_key, || {
+            view.state.live().difference(&live_not_common)
+        });
         subtract(&mut cells, &self.cells);
-        if let Some((mine, other)) = peel(&cells, &alphabet, salted_key) {
-            let only_mine: DotSet = mine.into_iter().collect();
-            let only_theirs: DotSet = other.into_iter().collect();
-            if (here + only_theirs.len()).checked_sub(only_mine.len()) == Some(live_common) {
+        if let Some((mine_alone, theirs_alone)) = peel(&cells, &alphabet, salted_key) {
+            let only_mine: DotSet = mine_alone.into_iter().collect();
+            let only_theirs: DotSet = theirs_alone.into_iter().collect();
+            if (live_here_count + only_theirs.len()).checked_sub(only_mine.len()) == Some(live_common) {
                 return Ok(LiveDifference { only_mine, only_theirs, sum_here });
             }
         }
@@ -380,8 +387,9 @@ impl<S: Model> Incoming<S> {
             return Err(Outcome::Wait);
         }
 
+        // The cells were too few. Estimate how many are needed from the numbers of dots that only one side has seen.
         let unseen = (snapshot.seen.difference(&theirs.seen).len(), theirs.seen.difference(&snapshot.seen).len());
-        Err(request_more(later_window(cell_count, unseen, (here, live_common))))
+        Err(request_more(later_window(cell_count, unseen, (live_here_count, live_common))))
     }
 
     /// Notes that the cells before index `end` were requested, so that no more are requested until they are here.
@@ -410,8 +418,9 @@ impl<S: Model> Incoming<S> {
         };
         let fresh = dots.difference(&snapshot.seen);
 
-        // The entries must be new here. Only after a whole state may one come back, if the opener has another value
-        // under its dot.
+        // The entries must be ones that the opener has seen, and new here. Only after a whole state may a known one
+        // come back, if the opener has another value under its dot. A dot that is named as retired must be known here,
+        // and can't have an entry too.
         let is_consistent = dots.is_subset(seen)
             && (whole || fresh == dots)
             && finish.retired.is_subset(&snapshot.seen)

@@ -37,7 +37,8 @@ impl<S: Model> Repairs<S> {
         let content = self.take_content_hash_turn(view).then(|| view.state.content_digest());
         let repair = self.next_id();
 
-        // A summary invites a long answer, which needs a slot. Without one, the answer is short.
+        // The peer answers a summary with its entries, which need a slot here. So while all slots are taken, the Hello
+        // has no summary, and gets only a short answer.
         let without_summary = self.slots_taken() >= view.config.limits.repairs_max;
         let mut exchange =
             self.with_context(peer, view, out, |cx| Exchange::open(repair, content, without_summary, cx));
@@ -118,7 +119,8 @@ impl<S: Model> Repairs<S> {
         }
 
         if let Some(received_hash) = colliding_hash {
-            // Two answers under one id would be taken for one. Only one side retries, as the next ids are equal, too.
+            // Both sides have opened a repair under the same id, and their two answers would be taken for one. So both
+            // cancel. Only the side with the lower hash retries, as their next ids would be equal again.
             self.apply_step(peer, exchange, Step::Cancel(CancelReason::Superseded), view, out);
             if received_hash < hello.received_hash {
                 self.open(peer, view, out);

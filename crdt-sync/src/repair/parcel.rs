@@ -130,6 +130,8 @@ pub(crate) fn tell<S: Model>(
                 messages.push(finish(&DotSet::new(), 0, view));
                 return Ok(messages);
             }
+
+            // The log lacks these records, so choose again between the two forms with entries.
             None => plan = choose(&sizes(Plan::LiveSet), view).plan,
         }
     }
@@ -243,6 +245,8 @@ impl<S: Model> Reader<S> {
                 live.union_with(&part);
                 incoming.add_live(&part, &view.config.limits)?;
             }
+
+            // `kept` names entries that the reader has from an earlier attempt. A parcel must bring all of its own.
             (Some(_), Message::Finish(finish)) if finish.kept.is_empty() => incoming.finish = Some(*finish),
             _ => return Err(CancelReason::OutOfTurn),
         }
@@ -279,13 +283,15 @@ impl<S: Model> Reader<S> {
             return carried(CarriedNews::Records(records));
         }
 
-        // A dot that is live there and comes without its entry must be known here, as live or as retired since.
+        // A dot that is live at the writer and comes without its entry must have been seen here. Otherwise the parcel
+        // builds on entries that this replica lacks, and can't be merged.
         if !live.is_subset(view.state.seen()) {
             return carried(CarriedNews::Merge(None));
         }
 
-        // The parcel may have been written for another replica or an earlier moment. Read it as if the writer had known
-        // that this side has seen everything but the entries that it sent. That holds for all dots that are live there.
+        // The parcel may have been written for another replica or an earlier moment, so it may bring entries that are
+        // here already. `Incoming::read` refuses those. So take their dots out of the snapshot, as if they had not been
+        // seen here.
         let mut snapshot = Snapshot::now(view);
         snapshot.seen = snapshot.seen.difference(incoming.entries.own());
         match incoming.read(&snapshot, &mut Staged::new(view.state.data_type(), 0), view) {

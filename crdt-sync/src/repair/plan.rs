@@ -70,11 +70,13 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     let bytes_per_entry = entry_bytes(view, unseen_there);
     let entries_bytes = bytes_per_entry.saturating_mul(unseen_there.len());
 
-    // Size the first window by the expected differences.
+    // Size the first window by the expected differences, which `window` turns into a number of cells. Cells are larger
+    // if the alphabet needs `wide` symbols.
     let wide = alphabet.is_some_and(Alphabet::is_wide);
     let bytes_per_cell = cell_bytes(wide) as u64;
     let (retired_here, retired_there) = estimate_retired(theirs, unseen_there, view);
-    // A set of live dots that is smaller than this window is sent in its place.
+    // Where round trips are costly, begin with a generous window. If the set of live dots is smaller than that, it is
+    // chosen below instead.
     let window_min = if *saves_trips { GENEROUS_WINDOW_BYTES / cell_bytes(wide) } else { 0 };
     let first = window(retired_here + retired_there).max(window_min);
 
@@ -111,7 +113,8 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     let mut whole_bytes =
         bytes_per_entry.saturating_mul(live_len).saturating_add(writers_bytes.min(WRITER_BYTES * live_common));
     if whole_bytes <= whole_max.max(entries_bytes + set_bytes) {
-        // The sample has missed any large values that both sides have. Such a state has few entries, so they are measured.
+        // The whole state looks cheap, but the sample covers none of the entries that both sides have, which may be
+        // large. Such a state has few entries, so encode those to measure them.
         whole_bytes = whole_bytes
             .max(entries_bytes + view.state.restrict(&view.state.live_outside(unseen_there)).encode().len() as u64);
     }
@@ -124,7 +127,7 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     let sketch_bytes = first as u64 * bytes_per_cell;
     let may_sketch = thoroughness(*min_plan) <= thoroughness(Plan::Sketch) && alphabet.is_some();
     if may_sketch && is_mostly_text(common, view) {
-        // Counts of dots do not tell how many runs differ. It may be one.
+        // Counts of dots do not tell how many runs differ. Begin with a window for one run, which has two edges.
         let first = window(2).max(window_min);
         if first as u64 * bytes_per_cell <= set_bytes {
             return Choice {
@@ -168,6 +171,8 @@ fn is_log_cheapest<S: Model>(
     bitmap_bytes: u64,
     view: &View<'_, S>,
 ) -> bool {
+    // A sketch would have to settle about one difference for each missing edit, or for each retired dot if those are
+    // more. It never costs more than the bitmap of the common dots, as that would be sent instead.
     let missing = snapshot::received_of(view).difference(&theirs.received);
     missing.is_empty()
         || view.can_push(&missing)
@@ -180,15 +185,15 @@ fn is_log_cheapest<S: Model>(
 fn is_mostly_text<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
     // Take every `step`-th dot, counting on from one run to the next.
     let mut probes = DotSet::new();
-    let mut skipped = 0;
+    let mut offset_in_run = 0;
     let step = dots.len() / PROBES + 1;
     for (replica, first, last) in dots.runs() {
-        let mut at = first + skipped;
-        while at <= last {
-            probes.insert_run(replica, at, at);
-            at += step;
+        let mut counter = first + offset_in_run;
+        while counter <= last {
+            probes.insert_run(replica, counter, counter);
+            counter += step;
         }
-        skipped = at - last - 1;
+        offset_in_run = counter - last - 1;
     }
 
     let sample = view.state.restrict(&probes);
@@ -229,12 +234,16 @@ fn estimate_retired<S: Model>(theirs: &PeerSnapshot, unseen_there: &DotSet, view
     let live_common = view.state.live_len() as u64 - unseen_there.len();
     let seen_only_there = theirs.seen.difference(view.state.seen()).len();
     let seen_only_here = view.state.seen().difference(&theirs.seen).len();
-    // A removal's own dot is retired at birth: each of those stands for about one dot that was retired here.
+    // A removal takes a dot too, which never has an entry. So each dot that only this side has seen and that is not
+    // live stands for about one dot that was retired here.
     let retired_here = seen_only_here.saturating_sub(unseen_there.len());
-    // Of what was done there some adds are live, the others are removals; the counts tell how many of each.
+    // Each dot that only the peer has seen counts as an addition or a removal, so the two add up to `seen_only_there`.
+    // And `theirs.live_count = live_common + retired_here - retired_there + added_there`. Solve that for the additions.
     let added_there =
         ((theirs.live_count + seen_only_there).saturating_sub(live_common + retired_here) / 2).min(seen_only_there);
     let retired_there = seen_only_there - added_there;
+
+    // The same equation gives a second estimate of the dots that were retired here. Take the higher one.
     let their_common = theirs.live_count.saturating_sub(added_there);
     let retired_here = retired_here.max((their_common + retired_there).saturating_sub(live_common));
     (retired_here, retired_there)
@@ -244,6 +253,7 @@ fn estimate_retired<S: Model>(theirs: &PeerSnapshot, unseen_there: &DotSet, view
 /// if the runs that differ are as long as the others. `mine` is the live common dots here, and `theirs` their number at
 /// the peer.
 pub(super) fn later_edges(cell_count: usize, mine: &DotSet, theirs: u64) -> usize {
+    // Divide the gap between the two counts by the average length of a run.
     let runs = mine.len().abs_diff(theirs).saturating_mul(mine.run_count() as u64) / mine.len().max(theirs).max(1);
 
     // Each run that differs has two edges.
@@ -257,6 +267,9 @@ pub(super) fn later_edges(cell_count: usize, mine: &DotSet, theirs: u64) -> usiz
 /// dots that are live there.
 pub(super) fn later_window(cell_count: usize, unseen: (u64, u64), live_common: (u64, u64)) -> usize {
     let (mine, theirs) = live_common;
+
+    // The differences are the dots retired only here, and those retired only there. The second number exceeds the first
+    // by `mine - theirs`. If each unseen edit of one side retired a dot, that gives one of them, and so the sum.
     let by_mine = (2 * unseen.0 + mine).saturating_sub(theirs);
     let by_theirs = (2 * unseen.1 + theirs).saturating_sub(mine);
 

@@ -61,7 +61,8 @@ impl<S: Model> Sender<'_, S> {
     ) -> Result<DotSet, Stop> {
         let mut kept = dots.intersection(staged);
 
-        // Without transfers, a large repair is sent in parts. A peer that only peeks at entries takes no transfer.
+        // On a link without transfers (not `is_paced`), a large repair is sent in parts. The same holds for ids from
+        // `PEEKS_FROM` on, by which a peer only looks at entries, and takes no transfer.
         if !link.is_paced || self.repair.0 >= RepairId::PEEKS_FROM {
             let kept = view.listed(&kept, beside);
             return if self.entries_in_parts(dots, &kept, link, view) {
@@ -74,13 +75,13 @@ impl<S: Model> Sender<'_, S> {
         // The peer has also staged what the last transfer brought.
         kept.union_with(&dots.intersection(&core::mem::take(&mut link.given)));
 
-        // The limit doubles with each transfer. Otherwise they would follow each other for ever if more than a window
-        // is written during each.
+        // Entries above this limit travel in a transfer instead. The limit doubles with each transfer. Otherwise
+        // transfers would follow each other for ever if more than the limit is written during each.
         let limits = &view.config.limits;
         let bytes_max = (limits.window_bytes() << link.transfers.min(8)).min(limits.part_bytes_max);
-        let before = self.out.len();
+        let queued_before = self.out.len();
         if !self.entries_within(&dots.difference(&kept), bytes_max, view) {
-            self.out.truncate(before);
+            self.out.truncate(queued_before);
             return Err(Stop::Transfer(dots.clone()));
         }
 
@@ -93,8 +94,9 @@ impl<S: Model> Sender<'_, S> {
     /// that was all. If not, the peer stages them and opens another repair for the next part.
     fn entries_in_parts(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
         let limits = &view.config.limits;
-        // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
-        // than those from here, and then its list stops growing.
+        // The next repair goes on where this one stops only if the peer's summary can list the entries that it got. The
+        // peer's frames may be shorter than those from here, and then its list stops growing. That shows if it has not
+        // kept more entries than at the last part (`link.kept`).
         let can_resume = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
 
         // A peer with the same limits could stage no further part after this one. It does accept more in a repair that
@@ -217,7 +219,8 @@ impl SentSketch {
         let count = choice.window;
         let of_edges = choice.plan == Plan::Edges;
 
-        // Copying the cells that the replica keeps up to date is cheaper than listing all live dots.
+        // Copying the cells that the replica keeps up to date is cheaper than listing all live dots. They serve only
+        // for a sketch of single dots, with the usual key and narrow symbols, and only if they are enough.
         let cells = if !of_edges && view.sketch.serves(count.max(CELLS_CACHED), &alphabet, key) {
             Cells::Cached(first_cells(view.sketch, without, &alphabet, view))
         } else {
@@ -267,7 +270,8 @@ impl SentSketch {
         let mut retired_since = cached.clone();
         subtract(&mut retired_since, &first_cells(view.sketch, &without, &self.alphabet, view));
 
-        // Common dots can only have been retired since, so the difference has one side.
+        // `peel` decodes the dots that are on only one side of the subtraction. Common dots can only have been retired
+        // since, so the second side is empty.
         let Some((retired_since, _)) = peel(&retired_since, &self.alphabet, self.key) else {
             return Err(CancelReason::Incomplete);
         };

@@ -45,6 +45,8 @@ impl<S: Model> Repairs<S> {
         let is_evictable = |peer: PeerId, exchange: &Exchange<S>| {
             let is_slow = now >= exchange.started + ENDS_WITHIN && exchange.bytes_received < BRINGS_BYTES;
             let is_late = now >= exchange.heard + ANSWERS_WITHIN || for_newcomer && is_slow;
+
+            // Do not blame the peer while the repair waits for the disk here, or frames to the peer are still queued.
             is_late && exchange.awaits_peer() && !(view.is_sending)(peer)
                 || now >= exchange.started + view.config.timing.repair_idle_max
         };

@@ -22,14 +22,14 @@ use crate::wire::{CancelReason, RepairId, SummaryOf};
 /// counter is not believed; see [`Limits`](crate::Limits).
 fn has_counter_jump(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
     // The runs of a replica are adjacent, so its highest counter is looked up only once.
-    let mut last = None;
-    theirs.runs().any(|(replica, _, counter)| {
-        let known = match last {
-            Some((id, known)) if id == replica => known,
+    let mut cached = None;
+    theirs.runs().any(|(replica, _, run_end)| {
+        let highest_here = match cached {
+            Some((id, highest_here)) if id == replica => highest_here,
             _ => mine.last(replica),
         };
-        last = Some((replica, known));
-        counter > known.saturating_add(jump_max)
+        cached = Some((replica, highest_here));
+        run_end > highest_here.saturating_add(jump_max)
     })
 }
 
@@ -98,7 +98,8 @@ impl Snapshot {
     ) -> SummaryOf {
         let (received, left_out) = self.listed(base.map(|(_, base)| base), reader_knows_retired, view);
 
-        // Where a writer's dots have no gap, list them from its first one on, which encodes shorter.
+        // Where a writer's received dots have no gap, list them from its first one on, even if the base has some of
+        // them: 1 to 9 encodes shorter than 7 to 9, and the reader joins them with the base anyway.
         let received = from_the_first(&received, &self.received);
         SummaryOf {
             repair,
@@ -173,6 +174,7 @@ impl PeerSnapshot {
             received.union_with(base);
         }
 
+        // `ahead` has the dots that were seen but not received, so the two can't overlap. Each live dot was received.
         let mut seen = received.clone();
         seen.union_with(&ahead);
         let is_consistent = is_frontier(&frontier, &received, view)

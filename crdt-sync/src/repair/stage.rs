@@ -80,6 +80,8 @@ impl<S: Model> Staged<S> {
             return self.entries.restrict(dots);
         }
 
+        // The other entries go along, but the delta's retirements remove them again. `until` stays set, so that `clear`
+        // still has the store drop its rows.
         self.bytes = 0;
         self.unsaved = Vec::new();
         take_delta::<S>(&mut self.entries)
@@ -89,12 +91,14 @@ impl<S: Model> Staged<S> {
     /// expiry.
     pub(super) fn add(&mut self, entries: S::Delta, bytes: usize, view: &View<'_, S>) {
         let fresh = entries.own().difference(self.dots());
-        // A part is encoded as it came. To find its entries in the stage again would copy them.
+        // The row has the new entries, under the lowest of their dots. Encode it from this part before the join: to
+        // find those entries in the stage again would copy them. A replica without a durable store needs no row.
         if let Some(first) = rows::first_of(&fresh).filter(|_| view.config.durability != Durability::Memory) {
             let row = if fresh == *entries.own() { entries.encode() } else { entries.restrict(&fresh).encode() };
             self.unsaved.push((first, row));
         }
-        // Entries under known dots count if they differ, as they may replace shorter ones.
+        // Count the bytes if the join has changed anything. An entry under a known dot can do that too, as it may
+        // replace a shorter one.
         if self.entries.join(entries) {
             self.bytes = self.bytes.saturating_add(bytes);
         }

@@ -26,6 +26,7 @@ impl<S: Model> Exchange<S> {
     /// Concludes the peer's half if it is complete, in the way that fits its form. Otherwise the repair continues.
     pub(super) fn try_conclude(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         match &self.phase {
+            // `incoming.theirs` is the summary of the half that is arriving, once it is here.
             Phase::Opened { incoming, .. } => match (&incoming.theirs, &incoming.finish) {
                 (Some(theirs), Some(_)) if theirs.plan == Plan::Log => {
                     let theirs = theirs.clone();
@@ -66,6 +67,9 @@ impl<S: Model> Exchange<S> {
 
         let missing = received.difference(&theirs.received);
         let joined = received.clone();
+
+        // The log serves if it still has all these records and each fits a frame (`can_push`), and if they are few
+        // enough to be queued at once (`may_push`).
         if missing.is_empty() || cx.view.can_push(&missing) && cx.may_push(&missing) {
             let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, cx);
 
@@ -111,7 +115,7 @@ impl<S: Model> Exchange<S> {
     fn read_with_summary(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         let id = self.id;
         let snapshot = self.snapshot.clone();
-        let opened = matches!(self.phase, Phase::Opened { .. });
+        let is_opener = matches!(self.phase, Phase::Opened { .. });
         let Some(incoming) = self.incoming() else { return Step::Continue };
         match incoming.read(&snapshot, cx.staged, cx.view) {
             Outcome::Wait => Step::Continue,
@@ -127,7 +131,7 @@ impl<S: Model> Exchange<S> {
             }
             Outcome::Ready(conclusion) => {
                 let Some(theirs) = incoming.theirs.take() else { return Step::Continue };
-                if opened {
+                if is_opener {
                     self.reply(theirs, conclusion, cx)
                 } else {
                     self.commit_summarised_reply(theirs, conclusion, cx)
@@ -179,7 +183,9 @@ impl<S: Model> Exchange<S> {
             return self.end_without_reply(tier, cx);
         }
 
-        // The peer knows only the summary from here, so the Finish lists what was received and seen since.
+        // The peer knows only the summary from here, so the Finish lists the dots that are new to it since then:
+        // `since` has those that were received, and `since_ahead` those that were only seen, because another edit
+        // retired them.
         let since = received_of(view).difference(&self.snapshot.received).difference(&theirs.received);
         let since_ahead = state.seen().difference(&self.snapshot.seen).difference(&theirs.seen).difference(&since);
 
@@ -196,6 +202,8 @@ impl<S: Model> Exchange<S> {
         }
 
         let mut to = Sender { peer: cx.peer, repair: self.id, out: &mut *cx.out };
+
+        // Entries that the peer has staged from an earlier attempt are *kept*: they are named, and not sent again.
         let kept =
             match to.entries(&to_send, &theirs.staged, &[&since, &since_ahead, &frontier, &retired], cx.link, view) {
                 Ok(kept) => kept,
@@ -228,13 +236,14 @@ impl<S: Model> Exchange<S> {
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
 
-        // Keep what the opener had before it merged the answer. The merge here finds conflicts by that.
+        // Keep the dots that the opener had received before it merged the answer. An edit from here that is not among
+        // them was unknown to the opener, which is how the merge finds conflicts.
         cx.link.had = Some((self.id, joined.clone()));
         joined.union_with(&self.snapshot.received);
 
         // The checksum also covers the received dots, as some edits leave no entries, such as the retirement of a
-        // replica. So a reply fits only the snapshot that was described here. Its frontier would be wrong for any
-        // other.
+        // replica. So a reply passes the check only against the snapshot for which it was made. For any other snapshot,
+        // the frontier in its Finish would be wrong.
         let received_hash = cx.view.sketch.key().set(&joined);
         let conclusion = match incoming.read_reply(&self.snapshot, &seen, received_hash, whole, cx.staged, cx.view) {
             Outcome::Ready(conclusion) => conclusion,
@@ -246,6 +255,7 @@ impl<S: Model> Exchange<S> {
             Outcome::Wait | Outcome::More { .. } => return Step::Continue,
         };
 
+        // The opener has computed this frontier. Refuse one that is too large, or has dots outside `joined`.
         if !is_frontier(&frontier, &joined, cx.view) {
             return Step::Cancel(CancelReason::OutOfTurn);
         }

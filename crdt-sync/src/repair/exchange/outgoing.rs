@@ -35,6 +35,9 @@ impl<S: Model> Exchange<S> {
     /// the limits of this side.
     pub(super) fn first_summary(&self, bytes_max: usize, cx: &Context<'_, '_, S>) -> Option<SummaryOf> {
         let limits = &cx.view.config.limits;
+
+        // The link is new, so each writer is counted with its full id. `ahead` has the dots that were seen but not
+        // received.
         let fits = |summary: &SummaryOf| {
             let ids = summary.received.replica_count() + summary.ahead.replica_count() + summary.staged.replica_count();
             let runs = listed_runs(summary);
@@ -54,7 +57,8 @@ impl<S: Model> Exchange<S> {
     pub(super) fn routine_summary(&self, cx: &Context<'_, '_, S>) -> Option<SummaryOf> {
         let base = cx.link.newest();
 
-        // If nothing has changed here since both were equal, most likely nothing has there.
+        // If nothing has changed here since the last repair left both sides equal, most likely nothing has there, and
+        // the hashes will do. But a `min_plan` that was raised after a failure reaches the peer only in a summary.
         let unchanged = base.is_some_and(|(hash, _)| hash == self.snapshot.received_hash);
         let is_needed = !unchanged || cx.link.min_plan != Plan::Ask;
 
@@ -72,6 +76,7 @@ impl<S: Model> Exchange<S> {
         reader_knows_retired: bool,
         cx: &Context<'_, '_, S>,
     ) -> Option<(u64, &'b DotSet)> {
+        // The first result of `listed` is the received dots that a summary with this base would list.
         let bytes = |base| RUN_BYTES * self.snapshot.listed(base, reader_knows_retired, cx.view).0.run_count();
         base.filter(|(_, dots)| bytes(Some(*dots)) + BASE_BYTES < bytes(None))
     }
@@ -122,6 +127,9 @@ impl<S: Model> Exchange<S> {
         cx: &mut Context<'_, '_, S>,
     ) -> Result<(Plan, Option<SentSketch>), Stop> {
         let view = cx.view;
+
+        // The peer needs the entries whose dots it has not seen. Of the `common` dots, it needs to know only which are
+        // live here. The alphabet encodes those dots for a sketch, and is `None` if it can't tell their writers apart.
         let unseen_there = view.state.live_outside(&theirs.seen);
         let common = self.snapshot.seen.intersection(&theirs.seen);
         let alphabet = Alphabet::of(&common);
@@ -155,8 +163,9 @@ impl<S: Model> Exchange<S> {
 
         let entry_dots = if choice.plan == Plan::Whole { view.state.live() } else { unseen_there.clone() };
 
-        // A peer that has answered from its log takes a Finish without a summary for the end of the opener's records.
-        // If this Finish overtakes its summary, `since` shows that peer that edits are still missing.
+        // The opener may also send this form, as its reply. Frames can be reordered, and a peer that has answered from
+        // its log takes a Finish without a summary for the end of a reply from the log. `since` lists edits which that
+        // peer lacks, so it can't end the repair as a success on this Finish alone.
         let is_opener = matches!(self.phase, Phase::Opened { .. });
         let since = if is_opener { self.snapshot.received.difference(&theirs.received) } else { DotSet::new() };
         let salt = cx.link.salt;
@@ -231,5 +240,7 @@ fn listed_runs(summary: &SummaryOf) -> usize {
 /// them all.
 fn omits_most_writers(summary: &SummaryOf, received: &DotSet) -> bool {
     let listed = summary.received.replica_count() + summary.frontier.replica_count();
+
+    // The constant serves as a number of writers here: there are more than that, and under a sixteenth are listed.
     received.replica_count() > HELLO_SUMMARY_BYTES_MAX.max(16 * listed)
 }
