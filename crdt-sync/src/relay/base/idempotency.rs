@@ -25,7 +25,7 @@ pub(crate) type Hash = [u8; 16];
 /// In place of the hash of a patch, this frees the key again.
 pub(crate) const UNUSED: Hash = [0xff; 16];
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) struct IdempotencyKey {
     pub(crate) key: Hash,
     pub(crate) patch: Hash,
@@ -34,8 +34,8 @@ pub(crate) struct IdempotencyKey {
 
 #[derive(Default)]
 pub(crate) struct IdempotencyKeys {
-    /// The hash of the patch that was applied under each key.
-    patches: HashMap<Hash, Hash>,
+    /// The last use of each key.
+    latest: HashMap<Hash, IdempotencyKey>,
     /// The keys in the store, by row number, the oldest first.
     rows: BTreeMap<u64, IdempotencyKey>,
     /// The keys that are not in a batch yet. Each waits for the batch with its dot, or without a dot for the next
@@ -48,7 +48,7 @@ pub(crate) struct IdempotencyKeys {
 impl IdempotencyKeys {
     /// Returns the hash of the patch that has used this key, if any has.
     pub(crate) fn patch_of(&self, key: &Hash) -> Option<Hash> {
-        self.patches.get(key).copied().filter(|patch| *patch != UNUSED)
+        self.latest.get(key).map(|latest| latest.patch).filter(|patch| *patch != UNUSED)
     }
 
     /// Records a key, and queues it for the batch that stores the dot `edit`. Without a dot, it goes into the next
@@ -56,7 +56,7 @@ impl IdempotencyKeys {
     ///
     /// Call this under the same lock of the node as the edit, so that the batch can't leave without the key.
     pub(crate) fn add(&mut self, edit: Option<Dot>, key: IdempotencyKey) {
-        self.patches.insert(key.key, key.patch);
+        self.latest.insert(key.key, key);
         self.unwritten.push((edit, key));
     }
 
@@ -64,7 +64,7 @@ impl IdempotencyKeys {
     pub(crate) fn load(&mut self, loaded: &mut Loaded) {
         let rows = std::mem::take(&mut loaded.feed).into_iter();
         self.rows = rows.filter_map(|(number, row)| Some((number, IdempotencyKey::decode(&row)?))).collect();
-        self.patches.extend(self.rows.values().map(|key| (key.key, key.patch)));
+        self.latest.extend(self.rows.values().map(|key| (key.key, *key)));
     }
 
     /// Adds to `batch` the queued keys that belong to it, and deletes the rows of keys that are too old or too many.
@@ -80,9 +80,9 @@ impl IdempotencyKeys {
             {
                 self.rows.remove(&number);
                 // One key may have several rows, as when a failed commit frees it again, and the last row counts. So
-                // keep the key if a later row has given it another patch.
-                if self.patches.get(&old.key) == Some(&old.patch) {
-                    self.patches.remove(&old.key);
+                // the key goes only with that row.
+                if self.latest.get(&old.key) == Some(&old) {
+                    self.latest.remove(&old.key);
                 }
                 batch.feed.insert(number, None);
             }
@@ -125,6 +125,24 @@ mod tests {
         assert!((0..KEPT_MAX).all(|number| dropped_by(number, 0) == 0));
         assert_eq!(dropped_by(KEPT_MAX, KEPT_SECONDS), 1);
         assert_eq!(dropped_by(KEPT_MAX + 1, KEPT_SECONDS + 1), KEPT_MAX - 1);
-        assert_eq!(keys.patches.len(), 2);
+        assert_eq!(keys.latest.len(), 2);
+    }
+
+    /// A commit is refused, and repeated 23 hours later. Its key then has two rows with the same patch.
+    #[test]
+    fn a_key_that_was_used_again_outlives_its_first_row() {
+        let mut keys = IdempotencyKeys::default();
+        let repeated = [1; 16];
+        let other = [2; 16];
+        let patch = [3; 16];
+        for (hour, key, patch) in
+            [(0, repeated, patch), (0, repeated, UNUSED), (23, repeated, patch), (25, other, patch)]
+        {
+            keys.add(None, IdempotencyKey { key, patch, seconds: hour * 3_600 });
+            keys.write(&mut Batch::default());
+        }
+
+        assert_eq!(keys.rows.len(), 2, "the rows of the first hour are gone");
+        assert_eq!(keys.patch_of(&repeated), Some(patch));
     }
 }
