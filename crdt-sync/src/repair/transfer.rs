@@ -64,6 +64,8 @@ impl Upload {
     /// Handles a message of the receiver: notes the entries that it has already, or sends more after a Pull.
     pub(super) fn handle<S: Model>(&mut self, message: Message<S>, cx: &mut Context<'_, '_, S>) -> Step {
         match message {
+            // The receiver lists its entries before its first Pull, which creates the chunker. A list that exceeds
+            // `runs_left` is ignored, so those entries are sent again.
             Message::Transfer(_, TransferMessage::Kept(dots)) if self.chunker.is_none() => {
                 let kept = dots.intersection(&self.dots);
                 if let Some(left) = self.runs_left.checked_sub(kept.run_count()) {
@@ -104,7 +106,8 @@ impl Upload {
             return Step::Continue;
         }
 
-        // The next repair names these entries instead of sending them.
+        // The next repair names these entries instead of sending them. Each transfer also doubles how much that repair
+        // may send directly, so that transfers end even while edits go on.
         cx.link.given = core::mem::take(&mut self.dots);
         cx.link.transfers = cx.link.transfers.saturating_add(1);
         Step::Cancel(CancelReason::Partial)
@@ -123,7 +126,8 @@ pub(super) struct Download {
 impl Download {
     /// Answers the first offer: names the entries that are staged already, and pulls the rest.
     pub(super) fn begin<S: Model>(repair: RepairId, total: u64, cx: &mut Context<'_, '_, S>) -> Self {
-        // Staged entries are unverified, so they are not offered after a checksum was wrong.
+        // `Plan::Whole` means that an earlier repair has failed a checksum, or found the states to differ. Staged
+        // entries are unverified, so the sender is not told of them then, and sends all again.
         if cx.link.min_plan != Plan::Whole {
             Sender { peer: cx.peer, repair, out: &mut *cx.out }.kept(cx.staged.dots(), cx.view);
         }

@@ -290,6 +290,8 @@ impl Calls {
         // If the machine was suspended, forget how fresh the data was, before a read relies on that.
         self.notice_sleep(now);
         let call = self.next_call();
+
+        // A replica whose store has failed takes no calls.
         let refusal = if cx.view.has_failed {
             Some(Outcome::Closed)
         } else if self.waiting.len() >= cx.view.config.limits.calls_max || Self::is_too_long(cx.view, &need, &aim) {
@@ -333,6 +335,8 @@ impl Calls {
         // Edits that have arrived may make the data fresh enough for more reads, which this wakes.
         self.update_ages(cx.view);
         let mut woken = core::mem::take(&mut self.woken);
+
+        // Sort, so that a call that was woken several times is checked once.
         woken.order();
         woken.dedup();
         woken.into_iter().for_each(|call| self.try_resolve(cx, call, now));
@@ -385,9 +389,11 @@ impl Calls {
             self.ask_again(cx, call, now);
         }
 
-        let waiting = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
-        let asked = self.asked.values().map(|asked| asked.by);
-        self.due = waiting.chain(asked).chain(self.fresh_due).min();
+        // The next timer is the earliest of: a call's deadline or retry, the deadline of a peer's question, and the
+        // next periodic round. `through` is `flat_map`.
+        let call_timers = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
+        let peer_deadlines = self.asked.values().map(|asked| asked.by);
+        self.due = call_timers.chain(peer_deadlines).chain(self.fresh_due).min();
     }
 
     /// Rewrites the waiting calls after own edits were reissued. `to_ack` maps the dots of acknowledgements, and
@@ -404,6 +410,8 @@ impl Calls {
                 _ => {}
             }
         }
+
+        // Check all calls again. The new dots are final, so peers may now be asked to acknowledge them.
         self.woken.extend(self.waiting.iter().map(|(call, _)| *call));
         self.ask_for_acknowledgements();
     }

@@ -50,6 +50,7 @@ impl Conflicts {
         &mut self.watch
     }
 
+    /// Returns when [`release`](Self::release) has to be called next, if a report waits.
     pub(super) fn due(&self) -> Option<Steady> {
         self.due
     }
@@ -57,25 +58,28 @@ impl Conflicts {
     /// Adds the conflict of a whole value to its stream. Returns it if it is to be reported now, and keeps it
     /// otherwise. `is_live` says that it came by a push, so that a further write may follow at once.
     pub(super) fn hold(&mut self, conflict: Conflict, is_live: bool, now: Steady) -> Option<Conflict> {
-        let at = self.streams.partition_point(|stream| stream.path < conflict.path);
-        if self.streams.get(at).is_none_or(|stream| stream.path != conflict.path) {
+        let index = self.streams.partition_point(|stream| stream.path < conflict.path);
+        if self.streams.get(index).is_none_or(|stream| stream.path != conflict.path) {
             self.streams
-                .insert(at, Stream { path: conflict.path.clone(), losses: Vec::new(), rounds: 0, ends_at: now });
+                .insert(index, Stream { path: conflict.path.clone(), losses: Vec::new(), rounds: 0, ends_at: now });
         }
 
-        let stream = &mut self.streams[at];
+        let stream = &mut self.streams[index];
 
         // A writer that has written again has replaced its lost write, which then needs no report.
         let replaces = |new: Dot, old: Dot| new.replica() == old.replica() && new.counter() > old.counter();
-        let before = stream.losses.len();
+        let losses_before = stream.losses.len();
         stream.losses.retain(|(old, delayed)| {
-            // A move and a value may have one path.
+            // A conflict about a move and one about a value may have the same path. Neither replaces the other's
+            // report. Otherwise a loss goes if its writer has made the new loser or the new winner.
             let is_move = |conflict: &Conflict| conflict.kind != crdt_core::ConflictKind::Overruled;
             delayed.as_ref().is_some_and(|delayed| is_move(delayed) != is_move(&conflict))
                 || !replaces(conflict.dot, *old) && !conflict.winner.is_some_and(|winner| replaces(winner, *old))
         });
 
-        stream.rounds += u32::from(stream.losses.len() < before);
+        // A replaced loss shows that the writers keep overruling each other. Until one is seen, a live report waits
+        // only briefly.
+        stream.rounds += u32::from(stream.losses.len() < losses_before);
         stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
         let dot = conflict.dot;
 

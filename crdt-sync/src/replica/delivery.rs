@@ -77,6 +77,9 @@ impl<S: Model> Delivery<S> {
     /// Returns whether nothing is on its way in or out and nothing is missing, so that the replica may sleep.
     pub(super) fn is_at_rest(&self) -> bool {
         let timers = [self.gaps.due(), self.withheld.due(), self.repairs.deadline()];
+
+        // Records may wait for their causes (`inbox`), peers for their turn to repair, and clients for a dot that only
+        // a server may bring (`withheld`).
         let waits = self.inbox.len() > 0 || self.repairs.is_awaited() || !self.withheld.links().is_empty();
         timers.iter().all(Option::is_none) && self.outbox.is_empty() && self.fetches.is_empty() && !waits
     }

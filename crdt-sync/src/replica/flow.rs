@@ -159,10 +159,13 @@ impl<S: Model> Replica<S> {
     fn apply_order_actions(&mut self, actions: Vec<order::Action<S>>, now: Now) {
         for action in actions {
             match action {
+                // An optional message is dropped if too many bytes are queued for that link.
                 order::Action::SendIfRoom(to, _) if !self.view().has_room(to) => {}
                 order::Action::Send(to, message) | order::Action::SendIfRoom(to, message) => self.send(to, message),
                 order::Action::Answer(call, outcome) => self.events.push_back(Event::Answered { call, outcome }),
                 order::Action::NoMajority(call) => {
+                    // Tell the caller which voters are in reach, and which guarantees a read here has without a
+                    // majority.
                     let mut heard = self.view().linked_voters();
                     heard.extend(Some(self.id()).filter(|_| self.votes()));
                     let outcome =
@@ -170,7 +173,8 @@ impl<S: Model> Replica<S> {
                     self.events.push_back(Event::Answered { call, outcome });
                 }
 
-                // `SaveVote` lets the vote wait for the next write to the store. `WriteVote` starts that write now.
+                // `SaveVote` lets the vote wait for the next write to the store. `WriteVote` starts that write now, by
+                // `commit`, and notes its number, so that the vote counts only once it is durable.
                 order::Action::SaveVote(row) => self.journal.save_vote(Some(row)),
                 order::Action::WriteVote(row) => {
                     self.journal.save_vote(row);

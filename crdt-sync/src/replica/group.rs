@@ -157,8 +157,8 @@ impl Group {
     pub(super) fn note_opened(&mut self, cx: &mut Context<'_>, link: PeerId) {
         if cx.peer(link).and_then(Peer::group_member).is_some() {
             self.links.get_or_insert_with(link, Link::default);
-            // With few links, all are near, so the peer is told of the members at once. Among many, this link may never
-            // be near, so that waits for a review.
+            // With few links, all are near, so the peer is told at once which members count. Among many, this link may
+            // never become near, so the list is sent only if a review makes it so.
             if self.links.len() <= neighbours::NEIGHBOURS {
                 self.introduce_members(cx, link);
             }
@@ -180,11 +180,13 @@ impl Group {
     pub(super) fn handle(&mut self, cx: &mut Context<'_>, from: PeerId, body: Body) {
         let Some(link) = self.links.get_mut(&from) else { return };
         match body {
+            // The peer says what it needs this link for, from which the next review sets the lane.
             Body::Use(link_use) => {
                 link.usage.hear(link_use);
                 self.plan_review(cx.now);
             }
-            // Nobody could outbid the greatest term, and no group gets this far ahead by itself.
+            // Ignore an absurdly high term. No group gets this far ahead by itself, and no later election could outbid
+            // the greatest possible term.
             Body::Elect(election) if election.term > self.tree.term().saturating_add(TERM_JUMP_MAX) => {}
             Body::Elect(election) => {
                 link.candidacy.hear(election, cx.now);
@@ -193,10 +195,14 @@ impl Group {
                 self.stability.forget_child(from);
                 self.plan_review(cx.now);
             }
+
+            // A report counts only from a peer in this replica's tree, and a result only from the parent.
             Body::Report(update) if link.candidacy.is_in(&self.tree) => self.take_report(cx, from, update),
             Body::Result(update) if self.tree.parent() == Some(from) => self.take_result(cx, update),
             // It belongs to a tree that this replica has left.
             Body::Report(_) | Body::Result(_) => {}
+
+            // These members had been silent for so long that they did not count, and are back.
             Body::Returned(members) => cx.actions.push(Action::Revive(members)),
         }
     }
@@ -204,6 +210,7 @@ impl Group {
     /// Runs the review and the reports that are due. It is called at the end of each input, and so passes over all
     /// links only if a member or a link has changed.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
+        // The version changes whenever a member begins or ceases to count.
         if self.roster_version != cx.view.roster.version() {
             self.roster_version = cx.view.roster.version();
             self.plan_review(cx.now + GATHER_MEMBERS_FOR);
@@ -218,6 +225,7 @@ impl Group {
             self.review_subtree(cx);
         }
 
+        // Send the report of this subtree, and hand the result to the roster, if either is due.
         self.aggregate(cx);
     }
 }

@@ -64,7 +64,8 @@ impl Identity {
             pool: Vec::new(),
         };
 
-        // An older copy may hold ids as free that have been lent since.
+        // This store may be an older copy, which lists ids as free that have been lent to tabs since. So treat none as
+        // free.
         if is_copied(loaded) || !loaded.is_newest {
             identity.doubt_lent(config);
         }
@@ -170,13 +171,13 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     }
 
     let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);
-    // After a crash in lease mode, peers may have edits that the store lacks. A stored counter beyond the received dots
-    // shows that the last run used that mode.
+    // After a crash in lease mode, peers may have edits that the store lacks. That mode stores a reserved counter in
+    // `meta.last`, so one beyond the received dots shows that the last run used it.
     let leased = config.durability == Durability::Lease || meta.last > loaded.received.last(meta.replica);
     let unclean = leased && !meta.clean;
     let retired = loaded.retired.iter().any(|(replica, _)| *replica == meta.replica);
 
-    // A tab has returned its lent id, so somebody else may write under it by now.
+    // A tab has returned its lent id if `lent` has a last counter for it. Somebody else may write under the id by now.
     let given_back =
         config.role == Role::Tab && meta.lent.iter().any(|(id, last)| *id == meta.replica && last.is_some());
     if copied || retired || given_back {
@@ -184,6 +185,8 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     }
 
     let last = meta.last.max(loaded.received.last(meta.replica));
+
+    // `is_newest` is false if the store may be an older copy, as after a restart of the machine.
     let restarted = !loaded.is_newest && !faulty!(config, FormerKept);
     // A replica that was made a voter under its temporary id keeps that id, or it would lose its vote. It drops the
     // former one.
@@ -196,10 +199,13 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     // The stored id is not safe. If it was a temporary one itself, the wait for the former id goes on. Otherwise it
     // becomes the former id, unless edits may have been lost in a crash or this is a tab.
     if let Some(former) = &mut former {
-        // Confirmations in an older copy say nothing of what was acknowledged since, so they are collected anew.
+        // `met` lists the witnesses that have confirmed the former id. In an older copy, that says nothing of what was
+        // acknowledged since, so the confirmations are collected anew.
         if restarted {
             former.met.clear();
         }
+
+        // `since` lists the temporary ids that have made edits. They are retired when the former id is taken back.
         if loaded.received.last(meta.replica) > 0 {
             former.since.push(meta.replica);
         }

@@ -186,10 +186,13 @@ impl<S: Model> Links<S> {
         self.held_bytes -= gone.held_bytes;
         self.held.retain(|held| held.peer != link);
 
-        // The size of the first message may have been the reason, so the next link begins with a smaller one.
+        // A repair that is opened at once begins with a large message, which may be why the link has ended. If no
+        // repair has succeeded, the next link begins with a smaller one.
         if gone.is_repaired_at_once {
             self.has_lost_first_repair = !gone.is_repaired;
         }
+
+        // Keep the decoding cache for the next hint link.
         if gone.kind == LinkKind::Hint {
             self.memo = gone.reader.memo;
         }
@@ -200,8 +203,8 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// Stops taking from a peer and queueing for it. Messages that wait for the disk mostly end with the reason, so the
-    /// link stays up until they are out.
+    /// Closes a link: nothing more is accepted from the peer or queued for it. If messages still wait for the disk, the
+    /// driver is told to close it only after they are sent, as the last one is usually the refusal that says why.
     pub(super) fn end_link(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
         if let Some(link) = self.peers.get_mut(&peer) {
             link.closed = true;

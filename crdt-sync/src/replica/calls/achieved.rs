@@ -69,8 +69,11 @@ impl Calls {
     /// *announced* it if any message says so, and *vouched* for it if its own answer did.
     pub(super) fn evidence_of_commit(&self, view: &View<'_>) -> Evidence {
         let Some(voters) = &view.config.voters else { return Evidence::None };
-        // A voter with later commits may have lost its vote by them.
+        // `known` is what a voter has on disk. The voter counts if it has the frontier, and no commit beyond those that
+        // are here, as such a commit may have taken its vote away.
         let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
+
+        // This replica's own vote needs no message. `view.votes()` says whether it has one.
         let own_vote = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
         let mut announced = own_vote;
         let mut vouched = own_vote;
@@ -120,6 +123,7 @@ impl Calls {
             Aim::Acked { ack, by } => {
                 let enough = match ack {
                     Ack::Majority => view.voting.is_quorum(by.len()),
+                    // While the voters change, it is not settled who "all" are.
                     Ack::All if view.voting.is_sealed() => false,
                     Ack::All => view.config.voters.as_ref().is_some_and(|voters| by.len() >= voters.ids().len()),
                     Ack::Peers(count) => by.len() >= *count,
@@ -128,10 +132,13 @@ impl Calls {
                 enough.then(|| Outcome::Acked(receipt(waiting, *ack, by)))
             }
             Aim::Fresh { heard } => {
+                // A round of questions about the age of the data is complete once each other voter has answered.
                 let others = view.config.voters.iter().through(|voters| voters.ids()).filter(|id| !view.is_me(**id));
                 let all = others.count() <= heard.len();
                 all.then(|| Outcome::Here(Achieved::default()))
             }
+
+            // A question that is forwarded for a client is complete once no voter is left to answer it.
             Aim::PassedOn(passed) => passed.to.is_empty().then(|| Outcome::Here(Achieved::default())),
             Aim::Time => None,
             #[cfg(feature = "drive")]
@@ -167,11 +174,13 @@ impl Calls {
                     let missing = waiting.need.difference(view.received);
 
                     // A dot beyond the last one of a retired replica will never come.
-                    let ended = |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
-                    let retired = missing.runs().any(|(replica, _, last)| ended(replica, last));
+                    let is_beyond_end =
+                        |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
+                    let retired = missing.runs().any(|(replica, _, last)| is_beyond_end(replica, last));
                     return Outcome::NotYet { missing, retired, best };
                 }
 
+                // Only the bound on the age is left unmet. Name the voter compared with which the data is oldest.
                 let (by, age) = self.oldest(view, now).unwrap_or((view.id(), None));
                 Outcome::TooOld { age, by, best }
             }

@@ -93,7 +93,7 @@ impl Calls {
         });
 
         let heard = ages.filter(|(_, age)| age.is_some() || !faulty!(view.config, SilentVoterSkipped));
-        // Never is older than any time.
+        // A voter without an age sorts above all others, as nothing bounds how far it is ahead.
         heard.max_by_key(|(_, age)| (age.is_none(), *age))
     }
 
@@ -107,7 +107,8 @@ impl Calls {
     pub(crate) fn notice_sleep(&mut self, now: Now) {
         let slept = self.has_slept(now);
 
-        // Track the least lead of the wall clock since the last sleep, so that small gains add up.
+        // The steady clock may stand still during a sleep, so the lead of the wall clock over it jumps. Keep the least
+        // lead since the last sleep, so that several short sleeps add up.
         let before = self.wall_ahead.filter(|_| !slept);
         self.wall_ahead = Some(before.map_or(wall_ahead(now), |before| before.min(wall_ahead(now))));
         if slept {
@@ -115,6 +116,9 @@ impl Calls {
             self.round = None;
             self.fresh_due = None;
             self.covered = None;
+
+            // Answers to questions from before the sleep prove no age. So drop the open rounds, and the start time of
+            // each other call.
             self.waiting.retain(|_, waiting| !matches!(waiting.aim, Aim::Fresh { .. }));
             self.waiting.values_mut().for_each(|waiting| waiting.asked = None);
             self.wake_at(now.steady);
@@ -124,16 +128,19 @@ impl Calls {
     /// Advances the age for each voter whose named edits have all arrived. If that makes the data newer compared with
     /// all voters, it wakes the bounded reads.
     pub(super) fn update_ages(&mut self, view: &View<'_>) {
-        let mut moved = false;
+        let mut has_advanced = false;
+
+        // `awaited[0]` is filled first, so a voter without it has named nothing that is still awaited.
         for age in self.ages.values_mut().filter(|age| age.awaited[0].is_some()) {
-            moved |= age.advance(view.received);
+            has_advanced |= age.advance(view.received);
         }
 
-        if !moved {
+        if !has_advanced {
             return;
         }
 
-        // The data is as old as the slowest voter says: what the others say helps nobody.
+        // The data is only as new as the earliest `covered` time among the other voters, which is `None` if one has no
+        // such time. Wake the reads only if that minimum has risen.
         let voters = view.config.voters.iter().through(|voters| voters.ids()).filter(|voter| !view.is_me(**voter));
         let covered = voters.map(|voter| self.ages.get(voter).and_then(|age| age.covered)).min().flatten();
         if core::mem::replace(&mut self.covered, covered) < covered {

@@ -32,11 +32,13 @@ impl Calls {
     /// Buffers a peer's question until its dots are on disk here, or its deadline passes. A repeated question replaces
     /// the earlier one. A new one is answered with `Busy` if too many wait, in all or from this link.
     pub(crate) fn keep_question(&mut self, cx: &mut Context<'_>, from: PeerId, ask: Ask, now: Now) {
-        let all = &self.asked;
+        let questions = &self.asked;
         let of_link = |key: &(PeerId, u64)| key.0 == from;
-        let is_full = all.len() >= cx.view.calls_max_for(from)
-            || all.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
-        if is_full && !all.contains_key(&(from, ask.call)) {
+
+        // `calls_max_for` is lower for clients than for servers, so that clients cannot take all places.
+        let is_full = questions.len() >= cx.view.calls_max_for(from)
+            || questions.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
+        if is_full && !questions.contains_key(&(from, ask.call)) {
             return cx.actions.push(Action::Answer(from, Answer::bare(ask.call, Verdict::Busy)));
         }
         let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());

@@ -28,7 +28,8 @@ impl Calls {
     /// Sends a call's question to each peer that it is meant for and that was not asked yet, and plans a retry.
     pub(crate) fn ask_others(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(waiting) = self.waiting.get(&call) else { return };
-        // Far peers acknowledge nothing unless they are asked, and the tree of the group takes up to a second.
+        // A wait for all active replicas normally asks nobody, as they announce what they have. But far peers announce
+        // nothing, and the group's own reports take up to a second. So with far links, all peers are asked.
         let asks_all = cx.view.has_far_links() && matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. });
         let Some(to_voters) = asks_voters(waiting).or(asks_all.then_some(false)) else { return };
         let wants_ack = matches!(waiting.aim, Aim::Acked { .. });
@@ -38,16 +39,17 @@ impl Calls {
         let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
         let voters = cx.view.config.voters.as_ref().filter(|_| to_voters && passed.is_none());
         if to_voters && passed.is_none() && voters.is_none() {
-            // It asks when a home has announced some.
+            // No voters are known yet. The call asks once a home has announced some.
             return;
         }
 
         if voters.is_some() && cx.view.voting.is_sealed() {
-            // The end of the change asks again.
+            // The voters are changing. `ask_anew` repeats the question when that has ended.
             return;
         }
 
-        // Choose the links. Voters without one are reached through a home.
+        // Choose the links. Voters without one are reached through a home. A peer whose release knows no questions
+        // (`ASKS`) is left out. A question that is not for voters goes to each `member`: a peer that stores the data.
         let unlinked_voters = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
         let is_addressee = |peer: &Peer| match (&peer.open, passed, voters) {
             (Some(open), ..) if open.features & Open::ASKS == 0 => false,
@@ -60,7 +62,9 @@ impl Calls {
 
         let links = cx.view.partners(|link, peer| is_addressee(peer) && !waiting.asked_links.contains_key(&link));
 
-        // An acknowledgement names its dots. A read asks for the peer's frontier instead.
+        // An acknowledgement names its dots. A read asks for the peer's frontier instead (`tell`), and a linearizable
+        // one also lets the peer wait for a commit that is being decided (`slot`). The stamp is a hash of the list of
+        // voters, by which a peer with another list knows to refuse.
         let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
         let ask = Ask {
             call: call.0,
@@ -72,6 +76,7 @@ impl Calls {
             pass_to: Vec::new(),
         };
 
+        // A forwarded question keeps its content, and gets this call's number and deadline.
         let ask = match passed {
             Some(passed) => Ask { call: ask.call, within_ms: ask.within_ms, ..passed.ask.clone() },
             None => ask,
@@ -111,9 +116,11 @@ impl Calls {
         if waiting.again.is_none_or(|again| again > now.steady) {
             return;
         }
+
+        // `ask_others` skips the links in `asked_links`, so remove those that are to be asked again.
         let peers = cx.view.peers;
-        let is_sure = |link: &PeerId| peers.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream);
-        waiting.asked_links.retain(|link, has_confirmed| *has_confirmed || is_sure(link));
+        let is_lossless = |link: &PeerId| peers.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream);
+        waiting.asked_links.retain(|link, has_confirmed| *has_confirmed || is_lossless(link));
         waiting.again = None;
 
         // A read that limits the data's age needs a new round of questions to all voters.
@@ -157,6 +164,9 @@ impl Calls {
         let me = counts.then(|| view.id());
         let doubted = is_doubted.then(|| view.id());
         let Some(voters) = &view.config.voters else { return };
+
+        // Add this replica to the quorum of each read, if it counts now. Then drop the answers of former voters from
+        // each call that waits for voters, and make it ask all links again at once.
         for waiting in self.waiting.values_mut() {
             if let (Aim::Read { heard, level, .. }, Some(me)) = (&mut waiting.aim, me)
                 && !heard.contains(&me)
@@ -174,6 +184,7 @@ impl Calls {
             }
         }
 
+        // The age of the data was measured against the old voters.
         self.covered = None;
         self.wake_at(now.steady);
     }
@@ -202,7 +213,7 @@ impl Calls {
         }
         self.stop_passing(peer);
 
-        // Calls that wait for all active replicas are checked again.
+        // A linked replica that has not caught up blocks the calls that wait for all active ones. It may be gone now.
         self.wake_active();
         self.asked.retain(|(from, _), _| *from != peer);
         self.waiting.values_mut().for_each(|waiting| _ = waiting.asked_links.remove(&peer));
@@ -225,14 +236,14 @@ impl Calls {
         let from_arrival = faulty!(cx.view.config, AgeFromAnswer);
         let Some(waiting) = self.waiting.get_mut(&call) else { return false };
 
-        // A no is no answer: it is asked again after a while.
+        // A refusal is not counted. The link is marked as not asked, so that the next retry asks it again.
         if answer.verdict != Verdict::Yes {
             waiting.asked_links.remove(&from);
             return false;
         }
 
-        // A peer's own answer counts once, and only if it was asked. One that a home passes on counts even if that home
-        // has said no for itself.
+        // `answer.of` names the voter whose answer a home passes on. Such an answer counts even if that home has said
+        // no for itself. A peer's own answer counts once, and only if the peer was asked.
         if answer.of.is_none() {
             let Some(has_confirmed) = waiting.asked_links.get_mut(&from).filter(|has_confirmed| !**has_confirmed)
             else {
@@ -246,6 +257,7 @@ impl Calls {
         let mut passed_on = None;
         match &mut waiting.aim {
             Aim::Acked { ack, by } => {
+                // Only voters count, unless the call asks for any number of peers.
                 if !by.contains(&replica) && (counts || matches!(ack, Ack::Peers(_))) {
                     by.push(replica);
                 }
@@ -285,8 +297,9 @@ impl Calls {
                 age.learn(asked, answer.frontier.clone());
             }
 
-            // Note what the voter has vouched for, as evidence that data is committed. The excluded questions need not
-            // have named the present list of voters, so their answers prove nothing about it.
+            // Note what the voter has vouched for, as evidence that data is committed. Questions to any peers name no
+            // list of voters, and forwarded ones name the client's. So their answers do not show that the speaker still
+            // votes.
             if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_) | Ack::Active, .. } | Aim::PassedOn(_)) {
                 age.vouched = if has_frontier { &answer.frontier } else { &waiting.need }.clone();
             }

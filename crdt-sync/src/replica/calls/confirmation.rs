@@ -60,6 +60,10 @@ impl Calls {
         *self.confirmation.is_requested.get_mut() = false;
         let frontier = cx.view.frontier;
         let config = cx.view.config;
+
+        // No question is needed if a waiting call asks a majority for the same dots. Nor is one needed if the evidence
+        // has changed since the poll: answers have confirmed the frontier, or not even gossip says that a majority has
+        // it.
         let is_asked_already = self.waiting.values().any(|waiting| {
             matches!(waiting.aim, Aim::Acked { ack: Ack::Majority, .. }) && frontier.is_subset(&waiting.need)
         });
@@ -69,7 +73,7 @@ impl Calls {
 
         // Forget the confirmed dots that have left the frontier.
         self.confirmation.confirmed = self.confirmation.confirmed.intersection(frontier);
-        // The rest of a frontier that is too long for one question waits for the next poll.
+        // Ask for the unconfirmed dots of the frontier, as many as fit one question. The rest waits for the next poll.
         let need = frontier.difference(&self.confirmation.confirmed).iter().take(config.limits.ask_dots_max).collect();
         self.confirmation.not_before = now.steady + config.timing.ask_again;
 

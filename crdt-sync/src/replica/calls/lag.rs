@@ -57,6 +57,7 @@ pub(super) struct Lag {
     heard: Steady,
     /// The interval of gossip, while the group has other members.
     gossip_every: Option<Duration>,
+    /// This replica is in a group, or has been: gossip was expected at some time.
     has_had_members: bool,
     /// Members that have stopped answering without a farewell.
     lost: Few<ReplicaId, ()>,
@@ -110,11 +111,14 @@ impl Lag {
         self.unsettled = self.unsettled.max(Unsettled::Busy);
     }
 
-    /// Notes that no source is left. If one `was_linked` until now, the lag counts from this moment, or in a group from
-    /// the last frame of a server. All links stay marked, so that the next one is noticed.
+    /// Notes that no source is left. If one `was_linked` until now, it records the time from which the lag counts.
     fn note_unlinked(&mut self, was_linked: bool, now: Now) {
+        // `advance_probes` has just cleared the mark. Set it again, so that each later call looks through all links and
+        // finds a source that has opened meanwhile.
         self.note_change();
         if was_linked {
+            // In a group (`has_had_members`), gossip arrives all the time, so contact was lost with the last frame of a
+            // server. Elsewhere a silent link is normal, and only its end counts.
             self.unlinked_since = Some(if self.has_had_members { self.heard } else { now.steady });
         }
     }
@@ -128,12 +132,16 @@ impl Lag {
     /// Returns the time since any lost member was heard, if more members are lost than servers are linked. A majority
     /// can't tell a partition from a crash, so it gets `None`.
     fn time_in_minority(&self, view: &View<'_>, now: Now) -> Option<Duration> {
+        // A lost member counts only while the roster has it as active, and no link leads to it.
         let is_away = |id: &ReplicaId| {
             view.roster.standing(*id) == Some(Standing::Active) && !sources(view).any(|(_, peer)| peer.is(*id))
         };
         let away = self.lost.iter().map(|(id, ())| *id).filter(is_away);
         let heard: Vec<Steady> = away.filter_map(|id| view.roster.heard_at(id)).collect();
         let servers = sources(view).filter(|(_, peer)| peer.rank == Rank::Server);
+
+        // `heard` has one time for each such member. For example, with 2 linked servers and 3 lost members, this side
+        // has only 3 of 6 and is no majority.
         let last = heard.iter().max().filter(|_| heard.len() > servers.count())?;
         Some(now.steady - *last)
     }
@@ -185,7 +193,8 @@ impl Calls {
     /// Sets whether the driver is looking for peers. Meanwhile, the replica cannot become caught up.
     #[cfg(feature = "foca")]
     pub(crate) fn set_searching(&mut self, is_searching: bool) {
-        // A node listens before it joins, so another new node may have linked in between. That link does not make it ready.
+        // Measurements are off until the first search. A node listens before it searches, so it may have caught up with
+        // another new and empty node by then. That is revoked, as it says nothing about the group.
         let is_first_search = is_searching && self.lag.links.is_none();
         self.lag.has_caught_up &= !is_first_search;
         self.lag.is_searching = is_searching;
@@ -247,6 +256,8 @@ impl Calls {
             |(link, peer): (PeerId, &Peer)| links.get(&link).filter(|_| peer.is_near()).map_or(Duration::ZERO, delay);
         let slowest = sources(view).map(reading).max();
         let cut_off = self.lag.silence(now).max(self.lag.time_in_minority(view, now));
+
+        // `slowest` is `None` if there is no source. A replica that knows of no other one is not behind then.
         slowest.map(|slowest| slowest.max(cut_off.unwrap_or_default())).or(if is_alone(view) {
             Some(Duration::ZERO)
         } else {
@@ -266,7 +277,7 @@ impl Calls {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link))
             && !core::mem::replace(&mut lag.is_busy, true)
         {
-            // A link with a probe is on the list already.
+            // A link with a probe is in `busy` already.
             self.lag.busy.extend(lag.probe.is_none().then_some(link));
             self.lag.note_busy_change();
         }
@@ -289,6 +300,8 @@ impl Calls {
         let (Some(probe), Some(peer)) = (probe.filter(|probe| probe.call == call), view.peers.get(&link)) else {
             return false;
         };
+
+        // `acked` is all that the peer is known to have.
         probe.missing = Some(peer.acked.difference(view.received));
         self.lag.note_busy_change();
         true
@@ -301,6 +314,8 @@ impl Calls {
         if self.lag.has_caught_up {
             return;
         }
+
+        // Stop waiting for an interrupted peer once its time is up, or a repair on a new link to it has succeeded.
         let is_back = |replica| sources(view).any(|(_, peer)| peer.is(replica) && peer.is_repaired);
         self.lag.interrupted.retain(|replica, until| now.steady < *until && !is_back(*replica));
         let waits = self.lag.is_searching || self.lag.interrupted.len() > 0 && !self.lag.had_data;
@@ -344,6 +359,8 @@ impl Calls {
         if self.lag.unsettled == Unsettled::None {
             return;
         }
+
+        // `links` is taken out while `advance_probe` borrows `self`. That method also fills `busy` and `due` anew.
         let Some(mut links) = self.lag.links.take() else { return };
         let view = cx.view;
         let mut to_check = core::mem::take(&mut self.lag.busy);
@@ -356,6 +373,8 @@ impl Calls {
             let count_before = links.len();
             links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
             to_check = sources(view).map(|(link, _)| link).collect();
+
+            // A waiting call may be complete if a link that it waited for is gone, or none is left.
             has_news = links.len() < count_before || to_check.is_empty();
 
             if to_check.is_empty() {
@@ -384,12 +403,15 @@ impl Calls {
         lag: &mut LinkLag,
         now: Now,
     ) -> bool {
-        // Only a repair counts on such a link, so it is checked again after each input.
+        // A link that cannot be probed is synced once a repair has succeeded. So keep all links marked, and let the
+        // waiting calls check that after each input.
         if !answers_probes(peer) {
             self.lag.note_change();
             return true;
         }
 
+        // A probe is complete once it is answered and the edits that were missing then are here. The link also needs a
+        // successful repair, as only that shows what the peer had before the link came up.
         let view = cx.view;
         let is_here = |probe: &mut Probe| probe.missing.as_ref().is_some_and(|dots| dots.is_subset(view.received));
         let completed = lag.probe.take_if(|probe| peer.is_repaired && is_here(probe));
@@ -404,6 +426,7 @@ impl Calls {
             self.lag.note_busy_change();
         }
 
+        // Send a probe at once if the link has completed none of the newest round, and at intervals while it is busy.
         let is_awaited = lag.round < Some(self.lag.round);
         if lag.probe.is_none() && (is_awaited || lag.is_busy && lag.not_before <= now.steady) {
             let call = self.next_call().0;
@@ -411,6 +434,7 @@ impl Calls {
             lag.is_busy = false;
             lag.not_before = now.steady + PROBE_EVERY;
 
+            // A question that names no dots is answered at once.
             let need = DotSet::new();
             let ask = Ask { call, voters: None, within_ms: 0, need, tell: false, slot: false, pass_to: Vec::new() };
             cx.actions.push(Action::Ask(link, ask));
@@ -422,6 +446,8 @@ impl Calls {
             Some(probe) => probe.missing.is_none().then(|| probe.asked.max(lag.heard) + patience),
             None => lag.is_busy.then_some(lag.not_before),
         };
+
+        // A probe that was due has been sent above, so a time in the past can only be that of an unanswered one.
         if due.is_some_and(|due| due <= now.steady) {
             cx.actions.push(Action::Close(link));
         } else {

@@ -58,13 +58,16 @@ impl Calls {
     /// A repeated question means that answers may have been lost. It replaces the earlier call, so all voters are asked
     /// again.
     pub(crate) fn ask_for_peer(&mut self, cx: &mut Context<'_>, from: PeerId, ask: &Ask, now: Now) {
-        // `others` are the calls that are under way for this link, and `same` is the one that this question repeats.
-        let others = self.calls_passed_on_for(from);
-        let same = others.iter().find(|(_, name)| *name == ask.call);
-        same.into_iter().for_each(|(call, _)| self.cancel(*call));
+        // A repeated question has the same number as an earlier one from this link.
+        let under_way = self.calls_passed_on_for(from);
+        let repeated = under_way.iter().find(|(_, peer_number)| *peer_number == ask.call);
+        repeated.into_iter().for_each(|(call, _)| self.cancel(*call));
         let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
+
+        // Limit the calls in all, lower for clients than for servers, and those of this link. The call that was just
+        // cancelled does not count.
         let is_full = self.waiting.len() >= cx.view.calls_max_for(from);
-        if is_full || others.len() - usize::from(same.is_some()) >= ASKED_PER_LINK_MAX {
+        if is_full || under_way.len() - usize::from(repeated.is_some()) >= ASKED_PER_LINK_MAX {
             return Self::end_passing(cx, &passed, &Outcome::Busy);
         }
         let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());

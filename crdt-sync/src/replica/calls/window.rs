@@ -56,12 +56,17 @@ impl Calls {
         }
 
         let voters = cx.view.config.voters.as_ref();
+
+        // `far_voters` are those to which no link leads. If no voter is behind a home and no peer is far, everybody
+        // announces what it has, and no question is needed.
         let is_behind_home =
             |voters| cx.view.peers.values().any(|peer| peer.is_home) && !cx.view.far_voters(voters).is_empty();
         if !cx.view.has_far_links() && !voters.is_some_and(is_behind_home) {
             return None;
         }
 
+        // Ask only about own edits that are on disk here. In a large group, wait until half of the window is used by
+        // edits that are not *stable*, which means stored by every active replica.
         let unconfirmed = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
         let has_room = |window: u64| unconfirmed.difference(cx.view.roster.stable()).len() < window.div_ceil(2).max(1);
         if unconfirmed.is_empty() || cx.view.has_far_links() && cx.view.config.window.is_some_and(has_room) {
@@ -85,6 +90,8 @@ impl Calls {
     /// those that the slowest active replica lacks.
     fn unacked(&self, view: &View<'_>) -> u64 {
         let own = view.written().difference(&self.window.confirmed);
+
+        // `known` is what a replica has on disk, and `is_another` leaves out the earlier ids of this store.
         let Some(voters) = &view.config.voters else {
             return view
                 .roster
@@ -95,12 +102,14 @@ impl Calls {
                 .unwrap_or(0);
         };
 
+        // `each` has one number for each voter: how many own edits it lacks. That includes this replica if it votes.
         let others = view.roster.active().filter(|(id, _)| voters.contains(*id) && !view.is_me(*id));
         let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).collect();
         each.extend(view.votes().then(|| own.difference(view.on_disk).len()));
 
-        // Sort by how many edits each voter lacks. In causal order, whoever has an edit has those before it. So a
-        // majority has all that its slowest member has.
+        // In causal order, whoever has an edit has those before it. So a majority has all that its slowest member has:
+        // if three voters lack 0, 2 and 9 edits, a majority lacks 2. If less than a majority is active, all edits
+        // count.
         each.order();
         each.get(voters.majority() - 1).copied().unwrap_or_else(|| own.len())
     }

@@ -45,6 +45,8 @@ impl<S: Model> Fetches<S> {
         if is_question && wanted.values().any(|wanted| wanted.peer == peer && wanted.then.is_none()) {
             return;
         }
+
+        // For a repair, drop this peer's earlier fetch for a repair. A question drops nothing.
         wanted.retain(|_, wanted| is_question || wanted.peer != peer || wanted.then.is_none());
         let id = self.next;
         self.next += 1;

@@ -58,7 +58,9 @@ impl Gaps {
     /// Returns the missing dots that peers have claimed, on the links for which `counts` is true. The claims of other
     /// peers are kept for later.
     pub(crate) fn claimed(&mut self, view: &View<'_>, counts: &dyn Fn(PeerId) -> bool) -> DotSet {
-        // Unless it has overflowed, `claimed` saves a pass over all that each peer has.
+        // `self.claimed` holds each missing dot that any peer has claimed, unless it has overflowed. Intersecting it
+        // with all that a peer has (`acked`) is cheaper than comparing that with all that is here. It is rebuilt on the
+        // way.
         let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
         let missing = core::mem::take(&mut self.claimed).difference(view.received);
         let mut wanted = DotSet::new();
@@ -116,9 +118,10 @@ impl Gaps {
         parked: &DotSet,
         needs: &DotSet,
     ) -> Vec<(PeerId, DotSet)> {
+        // Rotate the near peers by the number of vain looks. A peer's `acked` is the dots that it has claimed.
         let holders = view.partners(|_, peer| peer.is_near());
         let turn = self.looks % holders.len().max(1);
-        let in_turn = (turn..turn + holders.len()).map(|at| holders[at % holders.len()]);
+        let in_turn = (turn..turn + holders.len()).map(|index| holders[index % holders.len()]);
         let holders = in_turn.filter_map(|link| Some((link, view.peers.get(&link)?)));
         let mut unclaimed = holders.clone().fold(wanted.clone(), |left, (_, peer)| left.difference(&peer.acked));
 

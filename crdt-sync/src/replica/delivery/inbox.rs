@@ -70,6 +70,7 @@ pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mod
         }
     }
 
+    // The remaining mode, FIFO, waits only for the earlier edits of the same writer.
     match mode {
         Mode::Causal if !record.after.is_subset(received) => record.after.difference(received).iter().next(),
         _ => None,
@@ -83,6 +84,7 @@ pub(crate) fn in_causal_order<S: Model>(
     mut received: DotSet,
     mode: Mode,
 ) -> Option<Vec<Arc<Record<S>>>> {
+    // Act out the delivery: each record is parked in a private inbox until its causes have been put in order.
     let unbounded = Limits { inbox_records_max: usize::MAX, inbox_bytes_max: usize::MAX, ..Limits::default() };
     let mut inbox = Inbox::new();
     let mut ordered = Vec::with_capacity(records.len());
@@ -115,6 +117,7 @@ impl<S: Model> Inbox<S> {
             return true;
         }
 
+        // From here on, `len` estimates the memory that the parked record takes.
         let len = len + OVERHEAD + CAUSE_BYTES * record.after.run_count().saturating_sub(1);
         let of_writer = self.per_writer.get(&own.replica).copied().unwrap_or(0);
         if of_writer >= limits.inbox_records_max || self.bytes + len > limits.inbox_bytes_max {
@@ -147,6 +150,9 @@ impl<S: Model> Inbox<S> {
         let mut woken = Vec::new();
         for (replica, first, last) in arrived.runs() {
             let (Some(first), Some(last)) = (Dot::new(replica, first), Dot::new(replica, last)) else { continue };
+
+            // `waiting` is sorted by the missing dot. `lowest` sorts before any record, so the range begins with all
+            // that wait for `first`.
             let lowest = Own { replica: ReplicaId::from_u128(0), first: 0, last: 0 };
             let waiting = self.waiting.range((first, lowest)..).take_while(|(missing, _)| *missing <= last);
             woken.extend(waiting.map(|(_, own)| *own));

@@ -28,13 +28,14 @@ impl Routes {
     /// can be asked to stop. `from` becomes the route if there is none yet, or if it leads to the writer itself.
     pub(crate) fn has_another_route(&mut self, view: &View<'_>, writer: ReplicaId, from: PeerId) -> bool {
         let Some(peer) = view.peers.get(&from) else { return false };
-        // A hint link is a shared message system, where nobody could stop pushing.
-        // Commits have no writer to whom a route could lead: they come from whoever leads.
+        // A hint link is a shared message system, where nobody could stop pushing. `voting.group()` is the shared id of
+        // commits, the edits that voters put in order. They come from whichever voter leads, so no one route fits them.
         if peer.kind == LinkKind::Hint || writer == view.voting.group() {
             return false;
         }
 
-        // The next record will not come by this link.
+        // In a large group, some links carry no routine pushes of this writer. Such a link cannot be its route, and
+        // need not be asked to stop.
         #[cfg(feature = "drive")]
         if !peer.delivers_edits_of(writer) {
             return false;
@@ -67,8 +68,8 @@ impl Routes {
         self.get(writer) == Some(link) && self.routes.remove(&writer).is_some()
     }
 
-    /// Forgets all routes over the link `by`, and returns the writers that need another one. The replica at that link,
-    /// `end`, is left out, as a link to the writer itself has no substitute.
+    /// Forgets all routes over the link `by`, and returns the writers that need another one. `end` is the replica at
+    /// the other end of that link. It is not returned, as its own records are not requested from other peers.
     pub(crate) fn lose(&mut self, by: PeerId, end: Option<ReplicaId>) -> Vec<ReplicaId> {
         let lost = self.routes.iter().filter(|(writer, route)| **route == by && end != Some(**writer));
         let lost: Vec<_> = lost.map(|(writer, _)| *writer).collect();

@@ -52,8 +52,10 @@ impl<S: Model> Replica<S> {
         }
         self.delivery.repairs.make_one_way(from, now.steady);
         self.events.push_back(Event::ReadOnly { peer: from });
+
+        // That peer will not pass on the commits that were proposed through it, so take them back.
         self.with_order(now, |order, cx| order.take_back_proposals(cx, from, now));
-        // The other end never opens a repair with a reader.
+        // A server opens no repair with a reader, so this side has to.
         self.repair_with(from, now);
     }
 
@@ -75,6 +77,8 @@ impl<S: Model> Replica<S> {
     /// Returns whether a client's delta rewrites an entry under a reserved dot, or removes a step of a change of the
     /// voters. Nothing is protected unless servers decide commits.
     fn tampers_with_reserved(&self, delta: &S::Delta) -> bool {
+        // An equivocation is a dot under which the delta and the state have different entries. `voting.group()` is the
+        // id under which commits are written.
         let rewrites = || self.state.equivocations(delta).into_iter().any(|dot| self.view().is_reserved(dot.replica()));
         self.voting.has_order()
             && (Electorate::is_removed_by::<S>(delta, &self.state, self.voting.group()) || rewrites())
@@ -104,10 +108,13 @@ impl<S: Model> Replica<S> {
             | Message::Write(_)
             | Message::Written(_)
             | Message::Gossip(_) => Some(message),
+            // A client may ask who votes, but not announce voters, or take part in a group of servers.
             Message::AskVoters => Some(message),
             Message::Voters(_) => None,
             #[cfg(feature = "drive")]
             Message::Group(_) => None,
+            // `credible` keeps the dots that this rank is believed about: for a reader those that are here, and for a
+            // writer all but the unvouched ones.
             Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
             // A client must not make this replica give up its id.
             Message::Refuse(ref refuse) => {
@@ -120,6 +127,9 @@ impl<S: Model> Replica<S> {
             | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
                 None
             }
+
+            // This says how far an id was used, and may make its owner give it up. Readers are not believed, and
+            // writers are not believed about reserved ids.
             Message::Heard(heard) => self.view().may_witness(from, heard.replica).then_some(message),
 
             // A reader may open a repair, which ends before the reader would send its own data. An echo of records that
@@ -175,6 +185,7 @@ impl<S: Model> Replica<S> {
 
             // `admit_action` validates the merge that this leads to.
             Message::Finish(_) => Some(message),
+            // A writer is not believed about what reserved ids have, or that they are retired.
             Message::Known(rows) => {
                 let rows = rows.iter().filter(|(id, _)| !self.view().is_reserved(*id));
                 Some(Message::Known(
@@ -185,6 +196,8 @@ impl<S: Model> Replica<S> {
                 rows.retain(|(id, _)| !self.view().is_reserved(*id));
                 Some(Message::Retirements(rows))
             }
+
+            // A client may answer only for itself. `of` would name a voter whose answer it passes on.
             Message::Answer(answer) => {
                 let frontier = self.view().credible(from, &answer.frontier).into_owned();
                 answer.of.is_none().then_some(Message::Answer(Answer { frontier, ..answer }))
@@ -229,6 +242,8 @@ impl<S: Model> Replica<S> {
             return None;
         }
 
+        // Remember the unvouched dots, if there are any. Once a server has brought them, a repair fetches the dropped
+        // records.
         self.delivery.withheld.withhold(from, unvouched, now);
         Some(records)
     }
@@ -247,11 +262,13 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
-        // A proposal whose causes are not all here cannot be decided. It would keep its place for a minute, here and at
-        // the leading voter.
+        // A proposal cannot be decided while an earlier commit or another of its causes is missing here. It would keep
+        // its place in the queue for a minute, here and at the leading voter.
         let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
             || !record.after.is_subset(self.journal.received());
         let has_too_many = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
+
+        // `withhold` returns whether any cause is unvouched, and then plans a repair for when it has arrived.
         let must_retry = self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now)
             || is_early
             || has_too_many;
@@ -265,6 +282,7 @@ impl<S: Model> Replica<S> {
     /// against the quota. If it fails, that repair has ended.
     pub(super) fn admit_action(&mut self, action: &RepairAction<S>, now: Now) -> bool {
         match action {
+            // This action merges the result of a repair. It is unrelated to the commits of voters.
             RepairAction::Commit { peer, repair, delta, received, .. } if self.view().rank(*peer) != Rank::Server => {
                 self.admit_delta(*peer, *repair, delta, received, now)
                     && !self.repair_exceeds_quota(*peer, *repair, delta, received, now)
@@ -299,6 +317,7 @@ impl<S: Model> Replica<S> {
     /// Emits an event for one that has waited for long.
     pub(super) fn retry_withheld(&mut self, now: Now) {
         for peer in self.delivery.withheld.links() {
+            // `look` returns whether the awaited dot has arrived.
             if self.delivery.withheld.look(&view!(self), &mut self.events, peer, now) {
                 self.repair_with(peer, now);
             }

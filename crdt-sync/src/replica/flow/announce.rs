@@ -105,8 +105,8 @@ impl<S: Model> Replica<S> {
 
     /// Stores a home's announcement of its voters, unless it is invalid.
     pub(super) fn take_voters(&mut self, from: PeerId, announced: Option<Announcement>) {
-        // A home is not trusted to give this replica a vote, or to name a group that could be the id of a writer. Such
-        // an announcement counts as one of no voters.
+        // A home is not trusted to give this replica a vote, or to name a group that could be the id of a writer:
+        // `is_group` checks that the id is derived from the scope. Such an announcement counts as one of no voters.
         let fits = |announced: &Announcement| {
             is_group(self.config.scope, announced.group) && !announced.voters.contains(self.identity.id())
         };
@@ -120,8 +120,9 @@ impl<S: Model> Replica<S> {
             return;
         }
 
-        // A relay's store offers itself as the voter, depending on the claim in the data. A client takes what its homes
-        // have told, and changes nothing until one has.
+        // A relay's store offers itself as the voter, depending on the claim in the data, and on the store under whose
+        // id this copy last made one (`claimed_as`). A client takes what its homes have told, and changes nothing until
+        // they have answered.
         self.voting.read_claim(self.state.untyped(), &self.config, self.order.claimed_as());
         let view = view!(self);
         let announced = match self.voting.alone() {
@@ -130,6 +131,7 @@ impl<S: Model> Replica<S> {
             None => match view.told() {
                 Told::Voters(announced) => Some(announced.clone()),
                 Told::Nothing => return,
+                // `Outdated` means that a home offers to vote, but lacks commits that are here.
                 Told::Outdated | Told::NoVoters => None,
             },
         };
@@ -143,6 +145,8 @@ impl<S: Model> Replica<S> {
                 self.order.forget_slots();
             }
             self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(announced.clone())));
+
+            // Waiting calls repeat their questions to the new voters.
             self.ask_present_voters(now);
         }
 

@@ -88,6 +88,8 @@ impl<S: Model> Replica<S> {
             self.advance_voter_change(now);
         }
 
+        // Serve the calls that gather rights to spend from a bounded counter. Then retry the clients whose edits had to
+        // wait for a server's dot, or for room in the quota.
         self.with_rights(|rights, cx| rights.serve_callers(cx, now));
         self.retry_withheld(now);
         self.retry_held_writers(now);
@@ -180,18 +182,23 @@ impl<S: Model> Replica<S> {
         self.view().check_jump(&answer.frontier)?;
         #[cfg(feature = "drive")]
         if self.calls.take_probe(&view!(self), from, answer.call) {
-            // Only a repair shows what a peer had before the link. The first one may have failed.
+            // The probe measures how far this replica is behind, and completes only after a repair, which shows what
+            // the peer had before the link came up. The first repair may have failed, so open one, unless that is the
+            // peer's turn.
             if self.links.get(from).is_some_and(|peer| !peer.is_repaired) && !self.awaits_first_repair(from) {
                 self.repair_with(from, now);
             }
             return Ok(());
         }
 
+        // Both return true if they have counted an answer that names the peer's frontier.
         if DECIDES && self.order.take_handover(&view!(self), from, &answer)
             || self.with_calls(|calls, cx| calls.count_answer(cx, from, &answer, now))
         {
             // The answer names the peer's newest edits, which may be missing here or reveal another user of this id.
             self.check_identity(&answer.frontier, now);
+
+            // An answer that is forwarded for a voter (`of`) says nothing about what this peer has.
             if answer.of.is_none() {
                 self.note_peer_has(from, &answer.frontier, now);
             }
@@ -202,13 +209,16 @@ impl<S: Model> Replica<S> {
 
     /// Handles a peer's question: passes it on, refuses it, answers it, or keeps it until its dots are on disk here.
     pub(super) fn take_ask(&mut self, from: PeerId, ask: Ask, now: Now) -> Result<(), FrameError> {
+        // Refuse implausibly high counters. `pass_to` lists voters that the peer can reach only through this replica,
+        // which forwards the question and also answers it for itself.
         self.view().check_jump(&ask.need)?;
         if !ask.pass_to.is_empty() {
             self.with_calls(|calls, cx| calls.ask_for_peer(cx, from, &ask, now));
         }
 
         // `ask.voters` is a hash of the list of voters, if only a voter may answer. This replica then refuses unless it
-        // has the same list, votes, and can't have forgotten what it has acknowledged.
+        // has the same list, votes, and can't have forgotten the edits that it has acknowledged (`knows_edits`). For a
+        // linearizable read (`ask.slot`), it must not have forgotten its votes on commits either (`knows_order`).
         let refusal = match ask.voters {
             stamp if self.view().is_for_others(stamp) => Some(Verdict::OtherVoters),
             // These two arms concern a replica that is about to get a vote, which only a handover asks. It answers,
@@ -263,6 +273,7 @@ impl<S: Model> Replica<S> {
             return self.send(to, Message::Answer(Answer { call, of: None, verdict: Verdict::OtherVoters, frontier }));
         }
 
+        // In a large group, ordinary announcements come late, so tell the peer first what is here.
         #[cfg(feature = "drive")]
         self.announce_ahead_of(to, asked, now);
         if asked.tell {
@@ -388,7 +399,8 @@ impl<S: Model> Replica<S> {
         let runs_max = runs_here(token.reads()).max(runs_here(token.writes()));
         let is_due = runs_max > self.config.limits.token_dots_max && self.journal.may_fold(now);
 
-        // A fold can't shorten fewer than two runs.
+        // Fold if the token has too many runs and the rate limit allows it, or in any case if it is too long to be
+        // accepted. Only dots that are here are replaced, so a fold gains nothing with fewer than two runs of them.
         if runs_max < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
             return token;
         }
@@ -397,6 +409,8 @@ impl<S: Model> Replica<S> {
         self.journal.note_folded(&self.config, now);
         let replace_received = |dots: &DotSet| {
             let mut short = dots.difference(self.journal.received());
+
+            // A set that had no received dot does not need the fold's either.
             if short != *dots {
                 short.insert(dot);
             }
@@ -431,8 +445,8 @@ impl<S: Model> Replica<S> {
         let count = dots.run_count();
         let limits = &self.config.limits;
 
-        // Folds are rate-limited, as the folds of many replicas are many dots again. Only dots that no message could
-        // hold are folded regardless.
+        // Folds are rate-limited: if many replicas fold at once, their folds are as many dots again. Only a set that is
+        // too long for any question or answer is folded regardless.
         let may_fold = self.journal.may_fold(now) || count > limits.ask_dots_max;
         if count <= limits.token_dots_max || !may_fold || !dots.is_subset(self.journal.received()) {
             return dots;

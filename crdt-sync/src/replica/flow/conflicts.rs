@@ -101,11 +101,16 @@ impl<S: Model> Replica<S> {
     /// Takes the snapshot that [`after_watched_merge`](Self::after_watched_merge) needs: the places that `delta`
     /// affects, and what its sender had seen, as far as `arrival` tells. Call this just before the merge.
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
+        // What the sender had seen tells a concurrent write from one that it has overwritten knowingly. `seen` and
+        // `frontier` are known only for a whole state. `has_causes` says whether the writer may have received anything
+        // since its previous record.
         let sender = |seen: Option<&DotSet>, frontier: Option<&DotSet>, has_causes| {
             let retired = delta.retired().clone();
             let frontier = frontier.cloned().unwrap_or_default();
             (self.config.mode == Mode::Causal).then(|| Sender { retired, seen: seen.cloned(), frontier, has_causes })
         };
+
+        // A hint link leads to a shared message system, and its records are not taken for live.
         let is_live = |peer: PeerId| {
             self.links.get(peer).is_some_and(|link| link.kind != LinkKind::Hint) && !self.delivery.repairs.is_open(peer)
         };

@@ -164,18 +164,21 @@ impl<S: Model> Replica<S> {
             return self.refuse(from, 0, reason);
         }
 
-        // A relay records which user owns which id.
+        // A relay records which user owns which id. `claim` takes an id for this link's user, and fails if it is
+        // another user's.
         let owners = self.links.get(from).and_then(|peer| peer.owners.as_ref());
         if owners.is_some_and(|owners| !owners.claim(open.replica)) {
-            // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
+            // Two users may share a device. The reason `RetiredId` makes any client take a fresh id and keep its edits.
             let detail = "this id belongs to another user".to_owned();
             self.send(from, Message::Refuse(Refuse { reason: RefuseReason::RetiredId, kind: OPEN, detail }));
             return self.links.close_link(&mut self.events, from, RefuseReason::IdInUse);
         }
 
+        // Ignore a former id that belongs to another user.
         let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
 
-        // If another run writes under the peer's former id, the peer is a copy. It must not take that id back.
+        // If another run writes under the peer's former id, the peer is a copy. It must not take that id back, and
+        // `Busy` tells it that this replica cannot confirm the id.
         let is_former_in_use =
             open.former.is_some_and(|former| self.view().is_linked_with_another(former, open.instance));
         if is_former_in_use {
@@ -184,6 +187,9 @@ impl<S: Model> Replica<S> {
 
         // The previous introduction on this link is about to be replaced, so note how far its opening has got.
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
+
+        // A browser tab may share this store, and may have read the unsent own edits from it. So those keep their dots
+        // from now on.
         self.show_edits_to_tab(&open, now);
         let Some(peer) = self.links.get(from) else { return };
 
@@ -193,7 +199,9 @@ impl<S: Model> Replica<S> {
             self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
 
-        // Compare with the previous introduction on this link, if there was one.
+        // Compare with the previous introduction on this link, if there was one. `before` is its id. The peer has
+        // resumed its former id if the same run now goes by the id that it had named as former. A reader is not
+        // believed in that.
         let is_same_run = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let replica = open.replica;
         let former = open.former.filter(|_| !is_former_in_use && !peer.only_reads());
@@ -216,12 +224,13 @@ impl<S: Model> Replica<S> {
             return;
         }
 
+        // What the roster knows of the temporary id holds for the former one, as both are the same store.
         if let Some(temporary) = before.filter(|_| has_resumed_former) {
             self.roster.rename(temporary, replica);
         }
 
-        // One store must not count as two members. So forget its former id, and its previous id on this link unless
-        // another run has written under that.
+        // One store must not count as two members. So forget the peer's former id, and its previous id on this link.
+        // Keep the latter if it was that of another run and has edits here.
         let gone = before.filter(|before| is_same_run || self.state.seen().last(*before) == 0);
         former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
         let Some(peer) = self.links.get(from) else { return };
@@ -238,7 +247,7 @@ impl<S: Model> Replica<S> {
         self.ask_for_voters(from);
         self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
         if self.roster.retired().contains_key(&replica) {
-            // It may read on; to write, it needs a fresh id.
+            // The peer's id is retired. The link stays up, but the peer needs a fresh id to write.
             self.send_refusal(from, 0, RefuseReason::RetiredId);
         }
 
@@ -278,7 +287,7 @@ impl<S: Model> Replica<S> {
         }
 
         if open.replica == self.id() {
-            // A link to oneself, or a copy of this store.
+            // The same instance means that this replica has dialled itself. Another one is a copy of this store.
             if open.instance != self.identity.instance() {
                 self.identity_lost(None, now);
             }
@@ -296,10 +305,10 @@ impl<S: Model> Replica<S> {
     pub(super) fn handle_refusal(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
         match refuse.reason {
             RefuseReason::IdInUse => {
-                let own_link = self.links.get(from).and_then(|peer| peer.open.as_ref());
+                let introduction = self.links.get(from).and_then(|peer| peer.open.as_ref());
                 // The id is in use elsewhere, unless this replica has dialled itself and sees its own instance.
-                let other = own_link.is_none_or(|open| open.instance != self.identity.instance());
-                if other && self.config.role == Role::Replica {
+                let is_used_elsewhere = introduction.is_none_or(|open| open.instance != self.identity.instance());
+                if is_used_elsewhere && self.config.role == Role::Replica {
                     self.identity_lost(None, now);
                 }
                 self.links.close_link(&mut self.events, from, refuse.reason);
@@ -309,6 +318,7 @@ impl<S: Model> Replica<S> {
                 self.links.close_link(&mut self.events, from, refuse.reason);
             }
             RefuseReason::ReadOnly => {
+                // `BORROW` is a tab's request to be lent an id.
                 if refuse.kind == BORROW {
                     self.handle_not_lent(from, refuse.reason);
                 }
@@ -317,7 +327,8 @@ impl<S: Model> Replica<S> {
             // Only one message was refused, and the link stays up.
             RefuseReason::Busy | RefuseReason::Unsupported | RefuseReason::Malformed => match refuse.kind {
                 BORROW => self.handle_not_lent(from, refuse.reason),
-                // A repair cannot complete without one of its frames, and pushed records may belong to one.
+                // The kinds from `HELLO` to `CANCEL` are the frames of a repair. It cannot complete without one of
+                // them, and pushed records may belong to it, too.
                 PUSH | HELLO..=CANCEL => self.drop_repair(from, now),
                 // The peer is linked with another run under this replica's former id, so it cannot confirm that id.
                 OPEN => self.links.note_knows_another(from),
@@ -359,10 +370,11 @@ impl<S: Model> Replica<S> {
             return error;
         }
 
-        // One end runs too old a release. An unknown message could be skipped, but unknown data cannot, so nothing gets
-        // through until that end is updated.
+        // One end runs too old a release: this one if the frame `is_newer`, and the peer if it is `Outdated`. An
+        // unknown message could be skipped, but unknown data cannot, so nothing gets through until that end is updated.
         let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
         if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
+            // An outdated peer gets the refusal in the old format, which it can read.
             self.links.set_outdated(from, !is_newer);
             let reason = RefuseReason::Version;
             self.send(from, Message::Refuse(Refuse { reason, kind, detail: error.to_string() }));

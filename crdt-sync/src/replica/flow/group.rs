@@ -63,6 +63,8 @@ impl<S: Model> Replica<S> {
                 Action::Introduce(to, introduction) => self.introduce(to, introduction),
                 Action::Revive(members) => self.revive(&members, now),
                 Action::SetLane(link, lane) => self.set_lane(link, lane, now),
+                // The tree's result says that all these members have these dots on disk. That may complete calls which
+                // wait for all active replicas, and make more edits stable.
                 Action::Learn(members, dots) => {
                     self.roster.share(&members, &dots, now.steady);
                     self.calls.wake_active();
@@ -148,10 +150,10 @@ impl<S: Model> Replica<S> {
         let Some(peer) = self.links.get(link) else { return };
 
         // A direct link still brings the peer's own edits, so that writer needs no other route.
-        let writer = peer.member().filter(|_| lane != Lane::Far);
+        let direct_writer = peer.member().filter(|_| lane != Lane::Far);
         self.links.set_lane(link, lane);
         if lane != Lane::Near {
-            return self.reroute_writers(link, writer);
+            return self.reroute_writers(link, direct_writer);
         }
 
         // The peer has heard of nothing that came while the link was not near.
@@ -163,6 +165,7 @@ impl<S: Model> Replica<S> {
 
     /// Pushes the own records of a batch on the direct links, which carry no records of other writers.
     pub(super) fn push_directly(&mut self, records: &[Outgoing<S>]) {
+        // `near()` is `None` if all links are near, so there is no direct one.
         if self.links.near().is_none() {
             return;
         }
@@ -176,9 +179,11 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Forwards a pushed record whose effect a repair has brought a moment earlier, so that it is not in the log. The
-    /// peers that get this writer's records from here would hold all later ones back, until they ask for this one.
+    /// Forwards a pushed record whose effect a repair has brought a moment earlier, so that it is not in the log and
+    /// was not passed on. Peers that get this writer's records from here would otherwise have to buffer all later ones,
+    /// until they request this one.
     pub(super) fn forward_overtaken(&mut self, record: &Arc<Record<S>>, from: PeerId) {
+        // A length of 0 means that the log lacks the record. A stable one is not forwarded, as all members have it.
         let is_overtaken = || self.journal.log().len_of(record.own) == 0 && !record.own.is_within(self.roster.stable());
         if self.group.has_link(from) && self.delivery.routes.get(record.own.replica) == Some(from) && is_overtaken() {
             for to in self.open_near_links() {
@@ -195,13 +200,15 @@ impl<S: Model> Replica<S> {
     /// changes of routes.
     pub(super) fn take_quicker_route(&mut self, own: Own, from: PeerId) -> bool {
         let route = self.delivery.routes.get(own.replica).and_then(|route| self.links.get(route));
+
+        // No other link was quicker if the record is neither applied nor waiting for its causes in the inbox.
         let is_first = !own.is_within(self.journal.received()) && !self.delivery.inbox.holds(own);
         if !is_first || !self.is_sparse_at(from) || route.is_some_and(|peer| peer.is(own.replica)) {
             return false;
         }
 
         self.delivery.routes.set_route(own.replica, from);
-        // An earlier Prune may still be on its way.
+        // This link may have been sent a `Prune` for the writer, which has not taken effect yet. Undo that.
         self.send(from, Message::Graft(Vec::from([own.replica])));
         true
     }
@@ -212,6 +219,8 @@ impl<S: Model> Replica<S> {
         if !self.is_sparse_at(from) {
             return;
         }
+
+        // Keep the writers whose route was this link, and forget those routes.
         writers.retain(|writer| self.delivery.routes.forget(*writer, from));
 
         for to in self.open_near_links().into_iter().filter(|to| *to != from) {
@@ -223,6 +232,8 @@ impl<S: Model> Replica<S> {
 
     /// Returns whether this link leads to a member of a group in which edits take several hops.
     fn is_sparse_at(&self, link: PeerId) -> bool {
+        // Either this replica has links that are not near, or the tree's result shows that some other member lacks a
+        // near link.
         self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())
     }
 
@@ -242,10 +253,12 @@ impl<S: Model> Replica<S> {
     /// ordinary announcements come late or not at all. None is needed if the answer itself is to name the newest dots
     /// (`asked.tell`).
     pub(super) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
+        // `near()` is `None` if all links are near, as in a small group.
         if self.links.near().is_none() || !self.group.has_link(to) || asked.tell {
             return;
         }
 
+        // A near peer gets its pending announcement early. Any other gets the dots that it has asked about.
         let dots = if self.links.get(to).is_some_and(Peer::is_near) {
             self.links.take_announcement(to)
         } else if !asked.need.is_empty() {
@@ -258,6 +271,7 @@ impl<S: Model> Replica<S> {
         };
 
         if !dots.is_empty() {
+            // Name each writer's dots from its first one on where those are on disk, as that takes fewer bytes.
             self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
         }
     }

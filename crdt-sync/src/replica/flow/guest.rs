@@ -45,7 +45,8 @@ impl Replica<Erased> {
             });
         }
 
-        // A voter has one id in all documents. It would take these edits for a sign that it has lost its store.
+        // A voter has the same id in all documents. If the fork had edits under that id, or under this replica's, their
+        // owner would find dots that it has not made there, and conclude that it has lost its store.
         let voters = self.config.voters.iter().flat_map(|voters| voters.ids().iter().copied());
         if voters.chain([self.id()]).any(|id| state.seen().last(id) > 0) {
             return Ok(Err(refuse("the version has edits that a voter made under its own id; patch its data instead")));
@@ -56,6 +57,8 @@ impl Replica<Erased> {
             return Ok(Err(over.into()));
         }
 
+        // The delta is a whole state, and needs nothing else to be here. So `false` can only mean that the store has
+        // failed.
         match self.merge_foreign(Cow::Owned(delta), &DotSet::new(), &DotSet::new(), now) {
             Ok(true) => Ok(Ok(())),
             Ok(false) => Err(EditError::Failed),
@@ -76,7 +79,8 @@ impl Replica<Erased> {
             Err(error) => return Ok(Err(error)),
         };
 
-        // The record depends on all that is here. Earlier edits of its own id go without saying.
+        // The record's causes (`after`) are the newest dots here. Those of its own id are left out, as a record always
+        // follows its writer's earlier ones.
         let replica = own.replica;
         let after = self.journal.newest().difference(&Own { replica, first: 1, last: COUNTER_MAX }.to_dot_set());
         let record =
@@ -94,6 +98,7 @@ impl Replica<Erased> {
 
     /// Writes a batch although nothing was edited, so that the store can add rows of its own to it. Returns its ticket.
     pub(crate) fn store_without_edit(&mut self, now: Now) -> Ticket {
+        // Marking the metadata as changed keeps the batch from being skipped as empty. `commit` hands it to the store.
         self.journal.save_meta();
         self.commit(now);
         self.shown_with()
@@ -108,11 +113,14 @@ impl Replica<Erased> {
     ) -> Result<Result<GuestDraft, E>, EditError> {
         self.check_editable()?;
         self.close_record(now);
+
+        // A retired id may make no more edits. `last` is the last counter that was used under the chosen id.
         let is_usable = |(id, _): &(ReplicaId, u64)| !self.roster.retired().contains_key(id);
         let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
         let (replica, last) = spare.unwrap_or((fresh, 0));
 
-        // The edit is tried out and taken back. Then it arrives like that of a peer.
+        // Run the edit on the state and roll it back, which leaves its delta. `edit_as_guest` then applies that like
+        // the edit of a peer.
         let mut writer = Writer::resume(replica, last);
         let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
         let delta = match with_editor::<Document, Erased, _, _, _, _>(f, |editor| {
@@ -122,7 +130,7 @@ impl Replica<Erased> {
             Err(error) => return Ok(Err(error)),
         };
 
-        // An edit that changes nothing still takes one dot.
+        // An edit that changes nothing still takes one dot, in a delta without entries.
         let next = Own { replica, first: last + 1, last: last + 1 };
         let (own, delta) = match own_run_of::<Erased>(&delta) {
             Some(own) => (own, delta),

@@ -44,6 +44,8 @@ impl<S: Model> Replica<S> {
 
         // Unsent own edits must get new dots before other edits under their old ones are merged.
         self.reissue_on_conflict_with_hint(&records, postmark, now);
+
+        // Apply the records. Only then check whether the postmark shows this store to be an older copy.
         self.take_push(from, records.clone(), now)?;
         self.check_postmark(from, postmark, now);
         Ok(records)
@@ -61,6 +63,8 @@ impl<S: Model> Replica<S> {
     /// [`log_read`](Self::log_read).
     #[cfg(feature = "engine")]
     pub(crate) fn log_up(&mut self, link: PeerId, now: Now) {
+        // `may_reissue` says whether own edits can still get new dots. If so, close the open record before the link is
+        // up, so that its edits count as unsent.
         let waits = self.may_reissue();
         if waits {
             self.commit(now);

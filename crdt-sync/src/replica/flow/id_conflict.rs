@@ -32,7 +32,8 @@ impl<S: Model> Replica<S> {
     /// message must be dropped: it is held back, or it answers a peek. The next repair brings the edits that were held
     /// back.
     pub(super) fn may_conflict_with_own_edits(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
-        // The answers to a peek are only evidence, and are never merged.
+        // The answers to a peek are only evidence, and are never merged. `Sight::Nothing` means that more is to come,
+        // or that the edits cannot be reissued anyway.
         if let Some(sight) = self.with_rescue(|rescue, cx| rescue.take_peek(cx, from, message)) {
             if self.rescue.checks_id_conflicts(&self.view()) && !matches!(sight, Sight::Nothing) {
                 self.rescue.note_sight(&view!(self), &self.state, sight);
@@ -45,7 +46,8 @@ impl<S: Model> Replica<S> {
 
         if self.rescue.checks_id_conflicts(&self.view()) && self.must_hold_back(from, message, now) {
             self.decline_repair(from, message, now);
-            // A hint can't wait, as no repair brings it again.
+            // A hint can't be held back, as no repair brings it again. It is merged, so the question to the driver is
+            // dropped.
             if self.links.get(from).is_none_or(|peer| peer.kind != LinkKind::Hint) {
                 return true;
             }
@@ -66,11 +68,15 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
+        // `Open` means that the sender has the dot of an own edit, and has not shown its record.
         let is_reissued = match self.compare_with_own_edits(shown, now) {
             Finding::Nothing | Finding::Same => false,
             Finding::Clash(first) => self.reissue(first, now),
             Finding::Open(_) => self.reissue_by_signs(now),
         };
+
+        // With a shared store, `reissue` has only asked the driver. This merge cannot wait for the answer, so the
+        // question is dropped, and nothing is reissued.
         let is_reissued = is_reissued && self.reissued().is_some();
         self.rescue.guard_mut().stop_asking();
         if is_reissued {
@@ -87,6 +93,8 @@ impl<S: Model> Replica<S> {
         postmark: Option<crate::types::Opening>,
         now: Now,
     ) {
+        // For each own id with edits that can still be reissued, find the greatest dot that the records name. The
+        // postmark names the run that has made their edits.
         let named = self
             .rescue
             .reissuable(&self.state)
@@ -100,8 +108,8 @@ impl<S: Model> Replica<S> {
     /// edits. On the way it asks for a proof, or reissues the edits.
     fn must_hold_back(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         let is_repair = matches!(message, Message::Hello(_) | Message::Summary(_) | Message::Same(_));
-        let dots = self.rescue.reissuable(&self.state);
-        if dots.is_empty() || self.links.get(from).is_none() {
+        let reissuable = self.rescue.reissuable(&self.state);
+        if reissuable.is_empty() || self.links.get(from).is_none() {
             return false;
         }
 
@@ -118,7 +126,7 @@ impl<S: Model> Replica<S> {
         // Find how far the message claims that the own ids were used, if its sender is believed.
         let mut named = DotSet::new();
         if self.view().may_witness(from, self.id()) {
-            named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
+            named.extend(reissuable.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
         }
 
         // Nothing is decided while the driver's answer is awaited.
@@ -126,11 +134,14 @@ impl<S: Model> Replica<S> {
             return is_repair || !named.is_empty();
         }
 
+        // Collect the evidence in the message: records, or a report of how far an earlier run of a replica (an
+        // *opening*) has got. Such a report matters only if it names an own dot.
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };
         let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
         let openings = if named.is_empty() { &[] } else { openings };
         match self.compare_with_own_edits(&Shown { records, openings, ..Shown::of(&named) }, now) {
-            // A repair with this peer would show it the edits, and then they could not move any more.
+            // The message names no own dot. But a repair would show this peer the edits, and then they could not be
+            // reissued. So it waits while another peer's proof is awaited, and afterwards the signs decide.
             Finding::Nothing => is_repair && (self.rescue.stalls_repairs(now) || self.reissue_by_signs(now)),
             Finding::Same => self.reopen_declined_repairs(now),
             Finding::Clash(first) => self.reissue(first, now),
@@ -152,7 +163,8 @@ impl<S: Model> Replica<S> {
         }
         self.rescue.resume_repairs(now);
 
-        // Without a disk, the peer may simply have got these very edits from the application. Then there is no clash.
+        // Without a disk, the peer may simply have got these very edits from the application. Then there is no clash,
+        // so drop the suspicion and let the edits keep their dots.
         if self.rescue.may_be_handed_out(&self.view()) {
             self.rescue.acquit();
             self.show_edits(now);
@@ -264,7 +276,8 @@ impl<S: Model> Replica<S> {
         self.commit(now);
 
         // A peek is a repair whose summary leaves out the dots in question, so that the peer sends its entries under
-        // them. If `first` can no longer be reissued, a clash can only be reported.
+        // them: all that can be reissued, and those of the same id from `first` on. If `first` itself can no longer be
+        // reissued (`may_move`), a clash can only be reported.
         let mut doubted = self.rescue.reissuable(&self.state);
         let may_move = doubted.contains(first);
         doubted.insert_run(
@@ -279,6 +292,8 @@ impl<S: Model> Replica<S> {
 
         let repair = self.rescue.begin_peek(&mut self.draw, link, first, may_move);
         summary.repair = repair;
+
+        // `LiveSet` makes the peer answer with entries, and not with records from its log.
         summary.plan = Plan::LiveSet;
         let received_hash = self.journal.sketch().key().set(&summary.received);
 
@@ -336,7 +351,8 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
-        // Nothing is changed before the new delta has been built.
+        // The state is not changed before the new delta has been built. `from` is the run of the old dots, and `to`
+        // that of the new ones.
         let prepared = self.rescue.take_checkpoint(first).and_then(|(checkpoint, fresh)| {
             Some((checkpoint.dots(&self.state)?, checkpoint.reissue(&self.state, fresh)?, checkpoint, fresh))
         });
@@ -347,7 +363,8 @@ impl<S: Model> Replica<S> {
         let to = Dot::new(fresh, 1).and_then(|first| DotRun::new(first, from.len())).expect("as many dots as before");
         let old = DotSet::from_iter([from]);
         let mut news = News::default();
-        // Edits under later ids keep their dots, but they may have named the old ones.
+        // The delta also rewrites the edits that this store has made under later ids. Those keep their dots, but may
+        // refer to the old ones. So their entries are replaced, too.
         let mut replaced = reissued_delta.own().difference(&DotSet::from_iter([to]));
         replaced.union_with(&old);
 
@@ -368,7 +385,8 @@ impl<S: Model> Replica<S> {
         self.merge_own(&totals, &mut news);
         self.merge_own(&reissued_delta, &mut news);
 
-        // The replica goes on under the fresh id. The edits have no record, so each peer needs a repair.
+        // The replica goes on under the fresh id. If it was waiting to take the clashing id back after a restart, it
+        // gives that up. The edits have no record, so each peer needs a repair.
         self.doubt_former(first.replica(), u64::MAX, now);
         self.identity.switch_to(self.journal.received(), Writer::resume(fresh, to.len()));
         self.with_rescue(|rescue, cx| rescue.note_moved(cx, from, to));
@@ -400,7 +418,8 @@ impl<S: Model> Replica<S> {
         news.changes.extend(changes);
     }
 
-    /// Restarts the repairs with all peers. Those so far have counted the old dots as received.
+    /// Restarts the repairs with all peers, and forgets what earlier ones have agreed on. They have counted the old
+    /// dots of reissued edits as received.
     fn restart_repairs(&mut self, now: Now) {
         for peer in self.view().partners(|_, _| true) {
             self.give_up_repair(peer, now);

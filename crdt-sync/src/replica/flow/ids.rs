@@ -67,6 +67,8 @@ impl<S: Model> Replica<S> {
     /// Gives up the id if a frame's postmark names a lost opening of this store. A message system also hands a writer
     /// its own frames, including those of earlier runs. Call this after the frame's edits have been handled.
     pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
+        // A *lost* opening is one of which this store lacks edits. The sender must be trusted to speak about this id.
+        // Unsent own edits get their chance to be reissued under a fresh id first.
         if let Some(own) = postmark.filter(|postmark| postmark.replica == self.id())
             && self.view().may_witness(from, own.replica)
             && !self.may_conflict_with_own_edits(from, &Message::Heard(own), now)
@@ -118,6 +120,9 @@ impl<S: Model> Replica<S> {
     pub(super) fn check_home(&mut self, peer: PeerId, has: &DotSet) {
         let home = self.links.get(peer).filter(|peer| peer.is_home);
         let here = self.journal.received();
+
+        // `has` is all that the peer has. `meet_empty_home` returns true if this replica waits for its former id and
+        // does not know that home from before the restart.
         if let Some(open) = home.and_then(|home| home.open.as_ref())
             && !here.is_empty()
             && has.is_disjoint(here)
@@ -144,7 +149,7 @@ impl<S: Model> Replica<S> {
     pub(super) fn try_resume_former_id(&mut self, has_waited: bool, now: Now) {
         if self.identity.confirm_former(&self.config, &self.roster, has_waited, now) {
             // The former id may be a voter's. Repairs bring back edits, but not the promises and votes that an older
-            // copy of the store has forgotten. So the vote has to be recovered before it counts.
+            // copy of the store has forgotten. So mark the vote as in doubt: it counts again only once it is recovered.
             self.with_order(now, |order, cx| order.doubt_vote(cx, true));
             self.resume_former_id(now);
         }
@@ -180,7 +185,7 @@ impl<S: Model> Replica<S> {
             return;
         }
 
-        // What is open was written under the id of this run, and stays so.
+        // Close the record of the latest edits first, as they were made under the temporary id.
         self.commit(now);
 
         // The state may have seen dots of the former id that this store has not made.
@@ -191,7 +196,8 @@ impl<S: Model> Replica<S> {
         // An id that is inherited from a lost store skips the counters which that store may have used.
         #[cfg(feature = "relay")]
         if let Some(skipped) = self.identity.skip_inherited(self.state.seen()) {
-            // They count as removed. So nobody waits for them, and none gets a second meaning.
+            // Merge the skipped dots as edits without entries. So nobody waits for them, and an edit of the lost store
+            // under one of them counts as removed.
             let dots = skipped.to_dot_set();
             let newest = [skipped.last_dot()].into_iter().collect();
             let mut received = self.journal.received().clone();
@@ -203,6 +209,7 @@ impl<S: Model> Replica<S> {
         let Some(mut former) = self.identity.take_former() else { return };
         self.journal.save_meta();
         if !self.roster.retired().contains_key(&former.replica) {
+            // `since` lists the temporary ids. The roster lists only other replicas, so the former id leaves it.
             let temporary = self.id();
             former.since.push(temporary);
             self.identity.switch_to(self.journal.received(), Writer::resume(former.replica, former.last));
@@ -329,6 +336,8 @@ impl<S: Model> Replica<S> {
 
     /// Lends an id to the tab on this link, or refuses with `Busy` if there is none or the tab asks too often.
     pub(super) fn lend_id(&mut self, to: PeerId, now: Now) {
+        // Only a stream may carry an id. On other links a frame may arrive twice, the second time when another tab has
+        // the id.
         let is_admitted = self.links.admits_borrowing(to, now);
         let is_tab = self.links.get(to).is_some_and(|peer| {
             peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(|open| open.role == Role::Tab)
@@ -339,6 +348,7 @@ impl<S: Model> Replica<S> {
             return self.send_refusal(to, super::connect::BORROW, RefuseReason::Busy);
         };
 
+        // A relay records which user owns which id, so assign it to this link's user.
         if let Some(owners) = self.links.get(to).and_then(|peer| peer.owners.as_ref()) {
             owners.lend(replica);
         }
@@ -346,7 +356,8 @@ impl<S: Model> Replica<S> {
         // The loan is durable before the tab hears of it, so that a crash cannot lead to lending the id twice.
         self.journal.save_meta();
         self.commit(now);
-        // The last holder may have understated its last counter, and no dot that is known here may be made again.
+        // The last holder may have understated its last counter. Go on after all dots of the id that are seen here, so
+        // that none is made twice.
         let last = last.max(self.state.seen().last(replica));
         self.send(to, Message::Lent { replica, next: last + 1 });
     }

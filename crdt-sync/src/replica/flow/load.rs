@@ -17,10 +17,12 @@ impl<S: Model> Replica<S> {
     /// Returns whether repairs on this link take turns: this replica is still loading, and the link leads to a member.
     /// In a bounded group that includes servers of earlier releases, which do not offer to form one.
     fn takes_turns(&self, link: PeerId) -> bool {
-        let is_earlier_member = |peer: &Peer| peer.may_form_group() && peer.member().is_some();
+        // `may_form_group` checks only this side's conditions, and `member` is the peer's id if it stores the data.
+        // `has_link` also needs the peer's offer.
+        let could_be_member = |peer: &Peer| peer.may_form_group() && peer.member().is_some();
         !self.group.loading.is_over()
             && (self.group.has_link(link)
-                || self.group.is_bounded() && self.links.get(link).is_some_and(is_earlier_member))
+                || self.group.is_bounded() && self.links.get(link).is_some_and(could_be_member))
     }
 
     /// Tries to take the turn for a new repair on this link. Returns true if another link has it.
@@ -28,6 +30,8 @@ impl<S: Model> Replica<S> {
         if !self.takes_turns(link) || self.delivery.repairs.is_open(link) {
             return false;
         }
+
+        // Free the turn first, if the repair that had it has ended.
         self.group.loading.review_turn(|source| self.delivery.repairs.is_open(source));
         !self.group.loading.take_turn(link, now.steady)
     }

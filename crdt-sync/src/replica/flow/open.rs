@@ -138,7 +138,8 @@ impl<S: Model> Replica<S> {
         let marker = per_run.next();
         let identity = Identity::open(loaded, &config, fresh, instance, now);
 
-        // A replica whose present or former id is among the voters must be configured to keep what it acknowledges.
+        // A replica whose present or former id is among the voters (`stands`) must be configured to keep what it
+        // acknowledges (`may_vote`).
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);
         }
@@ -192,12 +193,12 @@ impl<S: Model> Replica<S> {
             replica.journal.open_feed(loaded, bytes_max, instance)?;
         }
 
-        // The store itself has noticed that it lost its latest writes.
+        // The store itself has noticed that it lost its latest writes, which it calls commits.
         if let (Some(meta), commits @ 1..) = (meta, loaded.commits_missing) {
             replica.events.push_back(Event::RolledBack { was: meta.replica, commits });
         }
 
-        // The id and the new marker are on disk before the first dot is shown.
+        // Queue the first batch, so that the id and the new marker are on disk before any dot is sent.
         replica.commit(now);
         Ok(replica)
     }
@@ -227,6 +228,9 @@ impl<S: Model> Replica<S> {
         // use.
         let writers = self.links.peers().values().filter(|peer| peer.member().is_some() && !peer.only_reads());
         self.identity.review_past(&self.roster, writers.flat_map(|peer| peer.names()));
+
+        // `acked` is what each other replica is known to have, and `stable` what all of them have. `store_in` adds this
+        // store's earlier ids and its last peers.
         let (acked, stable) = self.roster.to_store(self.journal.received(), &self.written());
         let journal = self.journal.to_store(self.identity.writer());
         self.identity.past().store_in(Meta {
@@ -272,6 +276,7 @@ impl Loaded {
             state.merge_owned(row);
         }
 
+        // A merge keeps one entry for each dot, so the counts differ if two rows had the same dot.
         if entries != state.live_len() {
             return Err(OpenError::Inconsistent("an entry lies in two rows"));
         }
@@ -281,7 +286,7 @@ impl Loaded {
             return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
         }
 
-        // A dot that was seen and has no entry was removed.
+        // A dot that was seen and has no entry was removed. `retiring` makes a delta that marks such dots as seen.
         state.merge_owned(data.retiring(self.seen.difference(&live), DotSet::new()));
         Ok(state)
     }

@@ -169,8 +169,8 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    /// Returns the introduction at the head of a parcel. What differs from run to run is left out, so that equal states
-    /// give equal bytes.
+    /// Returns the introduction at the head of a parcel. The random number of this run (`instance`) is left out, so
+    /// that equal states give equal bytes. So is the offer of transfers, which are paced repairs over a link.
     fn parcel_greeting(&self) -> crate::types::Open {
         let open = self.greeting();
         crate::types::Open { instance: 0, features: open.features & !crate::types::Open::TRANSFERS, ..open }
@@ -245,6 +245,9 @@ impl<S: Model> Replica<S> {
         let records = self
             .in_causal_order(&lacking, asked.received())
             .map(|records| self.split_into_frames(records, frame_bytes));
+
+        // `tell` chooses between records and entries by their size. With `is_proof` it takes the records at any cost,
+        // so that the asker can compare them with its own.
         let is_proof = wants_records && records.is_some();
         let news = self.with_repairs(None, now, |_, view| {
             let view = crate::repair::View { frame_bytes_max: frame_bytes, ..*view };
@@ -262,6 +265,8 @@ impl<S: Model> Replica<S> {
         // and frequent, as on a message system, whose readers have seen the postmarks themselves.
         let is_passed_on = !asker.is_empty() || asked.received().is_empty();
         let others = if is_passed_on { self.rescue.openings_for_parcel(&self.view(), asker) } else { Vec::new() };
+
+        // The openings go in front of all other messages, the own one first.
         let own = self.rescue.postmark(&self.view(), self.journal.received().last(self.id()));
         messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
         pack(Kind::Answer, self.parcel_greeting(), messages, frame_bytes_max, &self.config)
@@ -299,6 +304,7 @@ impl<S: Model> Replica<S> {
                 self.stats.records_repeated += 1;
                 self.compare_repeated(&record, &mut news);
             } else if !self.delivery.inbox.holds(record.own) {
+                // A copy that waits in the inbox for its causes is applied when those arrive.
                 self.deliver_or_park(record, None, &mut news, now);
             }
         }

@@ -55,14 +55,16 @@ impl<S: Model> Replica<S> {
     /// Returns the replicas that could have confirmed the edits of this receipt and have not, sorted by id.
     pub(crate) fn unconfirmed(&self, receipt: &Receipt) -> Vec<ReplicaId> {
         let view = self.view();
-        let mut asked = match (receipt.ack, &self.config.voters) {
+
+        // Only voters can confirm for a majority or for all. Otherwise any active or linked replica can.
+        let mut candidates = match (receipt.ack, &self.config.voters) {
             (Ack::Majority | Ack::All, Some(voters)) => voters.ids().to_vec(),
             _ => self.roster.active().map(|(id, _)| id).chain(view.linked_replicas()).collect(),
         };
-        asked.retain(|id| !receipt.by.contains(id) && !self.roster.retired().contains_key(id));
-        asked.sort_unstable();
-        asked.dedup();
-        asked
+        candidates.retain(|id| !receipt.by.contains(id) && !self.roster.retired().contains_key(id));
+        candidates.sort_unstable();
+        candidates.dedup();
+        candidates
     }
 
     /// Begins a call that is answered once all that the linked peers have sent or announced by now is here.
@@ -111,6 +113,7 @@ impl<S: Model> Replica<S> {
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {
+        // A link that is marked as busy gets a probe, which `process_pending` sends.
         self.calls.note_busy(link);
         self.process_pending(now);
     }

@@ -43,8 +43,10 @@ impl<S: Model> Replica<S> {
     pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
         let is_earlier = |id| id != self.voting.group() && crate::types::is_group(self.config.scope, id);
         let received = self.journal.received();
-        let ends = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
-        ends.fold(0, |sum, (.., last)| sum.saturating_add(last))
+
+        // A group's dots may lie in several runs. The end of its last run is the number of dots that it has taken.
+        let last_runs = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
+        last_runs.fold(0, |sum, (.., last)| sum.saturating_add(last))
     }
 
     /// Returns a writer whose first dot names the open slot. Fails if this replica cannot propose a commit now.
@@ -74,6 +76,8 @@ impl<S: Model> Replica<S> {
         if self.journal.frontier().run_count() > limits.token_dots_max.min(limits.ask_dots_max) {
             self.fold(now)?;
         }
+
+        // `slot()` is the last counter of the group that is here, so the writer begins right after it.
         Ok(Writer::in_order(self.voting.group(), self.view().slot()))
     }
 
@@ -93,6 +97,8 @@ impl<S: Model> Replica<S> {
         now: Now,
     ) -> Result<Option<Call>, EditError> {
         let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
+
+        // This replica has no vote, and may only read at each peer that could pass the proposal on.
         if self.view().may_not_commit() {
             return Err(EditError::Forbidden);
         }
@@ -104,8 +110,9 @@ impl<S: Model> Replica<S> {
         let record =
             Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
 
-        // The proposal may wait until some peer has said what it has, as own edits among its causes may still need new
-        // dots. On some links no repair succeeds, so that wait also ends after a few tries.
+        // Unsent own edits among the causes may still need new dots, if this store is an older copy. So the proposal
+        // may be held until a peer that stores the data and may write has said what it has. `tries_left` is 0 once it
+        // has, or once a few repairs with it have failed.
         let is_done_waiting = |(link, peer): (&PeerId, &Peer)| {
             peer.member().is_some() && !peer.only_reads() && self.rescue.tries_left(*link) == 0
         };
@@ -131,8 +138,9 @@ impl<S: Model> Replica<S> {
     /// Queues a peer's proposal, unless it is meant for other voters or has to be retried later. `call` is the peer's
     /// number for it, `hops` counts the replicas that have passed it on, and the peer waits for `within_ms`.
     fn take_proposal(&mut self, from: PeerId, call: u64, hops: u8, within_ms: u32, record: Arc<Record<S>>, now: Now) {
-        // A proposal under another group is meant for other voters. A relay that announces its own voters still takes
-        // one for an earlier group of a store, but not for the scope's default group.
+        // A proposal under another group is meant for other voters. A relay that announces its own voters (`serves`)
+        // still takes one for an earlier group of a store. It does not take one for the scope's default group
+        // (`group_of`), which is that of configured voters.
         let is_for_others = record.own.replica != self.voting.group()
             && (!self.voting.serves() || record.own.replica == group_of(self.config.scope));
         if self.config.voters.is_none() || self.is_sequenced() || is_for_others {
@@ -176,6 +184,7 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
+        // No commit of this group is here yet.
         if self.view().slot() == 0 {
             self.begin_group(now);
         }
@@ -193,6 +202,8 @@ impl<S: Model> Replica<S> {
         // As a voter: retry an offer that came before its causes, and count the own vote once it is durable. That may
         // also end the doubt about the vote.
         self.with_order(now, Order::take_early_offer);
+
+        // `knows_order` is false while the vote is in doubt.
         let durable = self.journal.durable_ticket();
         let was_doubted = !self.order.knows_order(&self.view());
         self.with_order(now, |order, cx| order.count_own_vote(cx, durable, now));
@@ -208,10 +219,13 @@ impl<S: Model> Replica<S> {
 
         // Pass proposals on to the leader, or try to lead and offer the next one.
         self.with_order(now, |order, cx| order.pass_on(cx, now));
+
+        // `campaign` begins an attempt to lead if something is to be decided, and returns whether one is under way.
         if self.with_order(now, |order, cx| order.campaign(cx, now)) {
             self.with_order(now, |order, cx| order.offer_next(cx, now));
         }
 
+        // Send the voters the requests of this round that are due.
         self.with_order(now, |order, cx| order.ask_voters(cx, now));
         false
     }
@@ -233,6 +247,9 @@ impl<S: Model> Replica<S> {
             return;
         }
         let Ok(mut writer) = self.writer_for_open_slot(now) else { return };
+
+        // `Claim::read` finds the greatest claim in the data, which a store that takes the scope over has to outbid.
+        // Other voters write a first commit without a claim.
         let greatest = || Claim::read(self.state.untyped()?, self.config.scope);
         let claim = self.voting.alone().map(|alone| alone.next_claim(&self.view(), greatest()));
         let Ok(delta) = self.data_type().decode(&Claim::write(claim, &mut writer)) else { return };
@@ -282,6 +299,9 @@ impl<S: Model> Replica<S> {
         let member = self.links.get(from).and_then(Peer::member);
         let Some(voters) = self.config.voters.as_ref().filter(|_| self.view().decides()) else { return Ok(()) };
         let Some(voter) = member.filter(|id| voters.contains(*id)) else { return Ok(()) };
+
+        // Requests name the sender's list of voters by its hash. `slots_to(n)` is the dots of all commits up to the
+        // counter `n`, and `at` in a message is the last such counter that its sender has.
         let hash = voters.hash();
 
         // A message with an implausibly high ballot is ignored. The link stays up, so that ordinary edits go on.
@@ -350,9 +370,11 @@ impl<S: Model> Replica<S> {
     /// Adopts a change of the voters, if the commits that have just arrived hold one. Call this before the replica
     /// votes or answers again.
     pub(super) fn follow_voters(&mut self, now: Now) {
+        // `follow` returns `None` if the data holds no new step of a change.
         let Some(have_same_voters) = self.voting.follow(self.state.untyped(), &mut self.config) else { return };
 
-        // The promises of the old voters make no majority of the new ones.
+        // The promises of the old voters make no majority of the new ones, so `reseat` gives up the lead. `DECIDES` is
+        // false in the small build for browsers, which never votes.
         if DECIDES && !have_same_voters {
             self.with_order(now, Order::reseat);
         }
@@ -368,8 +390,13 @@ impl<S: Model> Replica<S> {
     /// about the own vote has ended. This replica counts towards their quorum only if it votes and has forgotten
     /// nothing.
     pub(super) fn ask_present_voters(&mut self, now: Now) {
+        // `knows_order` needs both the acknowledged edits and the votes on slots. With a sequencer there are no such
+        // votes, so the edits are enough.
         let counts = DECIDES
             && (self.order.knows_order(&self.view()) || self.is_sequenced() && self.order.knows_edits(&self.view()));
+
+        // A record that this voter has accepted for the open slot may have won, so linearizable reads wait for that
+        // slot.
         let open = self.order.open_slot(&self.view());
         let is_doubted = self.order.may_lack_edits(&self.view());
         self.calls.ask_anew(&view!(self), counts, open, is_doubted, now);
@@ -409,7 +436,8 @@ impl<S: Model> Replica<S> {
     /// new voters what they have. It then proposes the commit that activates the new ones, or keeps the old ones if
     /// time has run out.
     pub(super) fn advance_voter_change(&mut self, now: Now) {
-        // With a sequencer, or as the only future voter, no round of votes could end the doubt. Repairs do that.
+        // This replica's vote may be in doubt, now or under the next voters. With a sequencer, or as the only future
+        // voter, no round of votes could end that doubt, so repairs have to.
         if self.order.is_doubted_after_change() && !self.journal.has_failed() {
             self.with_order(now, Order::end_doubt_by_repairs);
             if !self.order.is_doubted_after_change() {
@@ -417,9 +445,10 @@ impl<S: Model> Replica<S> {
             }
         }
 
+        // Go on only if a seal is committed, and this replica has proposed it or votes.
         let Some(sealed) = self.with_order(now, |order, cx| order.follow_change(cx, now)) else { return };
         if let Some((ask, links)) = self.order.take_question(&view!(self), &sealed, now) {
-            // This pushes the seal ahead of the question.
+            // Making the batch pushes the seal to the voters, ahead of the question.
             self.commit(now);
             links.into_iter().for_each(|link| self.send(link, Message::Ask(ask.clone())));
         }

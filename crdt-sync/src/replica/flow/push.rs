@@ -27,8 +27,8 @@ use crate::wire::{Message, Record};
 impl<S: Model> Replica<S> {
     /// Pushes the records of the last batch on each near link, and plans an announcement of all its other dots.
     pub(super) fn push_outbox(&mut self, now: Now) {
-        let (records, news) = self.delivery.outbox.take();
-        if news.is_empty() {
+        let (records, new_dots) = self.delivery.outbox.take();
+        if new_dots.is_empty() {
             return;
         }
 
@@ -37,10 +37,11 @@ impl<S: Model> Replica<S> {
         let is_leaf = self.view().is_leaf();
         for to in self.open_near_links() {
             let pushed = self.push_new(to, &records);
-            self.links.plan_announcement(&self.config, to, news.difference(&pushed), is_leaf, now);
+            self.links.plan_announcement(&self.config, to, new_dots.difference(&pushed), is_leaf, now);
         }
 
-        // They are due now, and need no timer.
+        // Announcements without a delay are sent now, which saves a timer. The small build for web pages leaves them to
+        // the timer.
         if cfg!(not(crdt_small)) && self.config.timing.announce_after.is_zero() {
             self.send_announcements(now);
         }
@@ -49,6 +50,7 @@ impl<S: Model> Replica<S> {
     /// Returns the open links that push or announce all edits.
     #[inline]
     pub(super) fn open_near_links(&self) -> Vec<PeerId> {
+        // `near()` is a cached list, or `None` if all links are near.
         #[cfg(feature = "drive")]
         if let Some(near) = self.links.near() {
             return near
@@ -76,7 +78,9 @@ impl<S: Model> Replica<S> {
         let lacking: Vec<Arc<Record<S>>> = records
             .iter()
             .filter(|(record, origin)| {
-                // A record that had to wait is credited to the link that brought its last cause, which may lack it.
+                // A record that had to wait for its causes has as its `origin` the link that brought the last cause.
+                // That peer may lack the record, so the origin alone is no reason to skip it. `acked` is what the peer
+                // is known to have.
                 let has_it =
                     || peer.kind == LinkKind::Hint || peer.is(record.own.replica) || record.own.is_within(&peer.acked);
                 if *origin == Some(to) && has_it() {
@@ -103,6 +107,9 @@ impl<S: Model> Replica<S> {
         if records.is_empty() {
             return pushed;
         }
+
+        // `held_bytes` wait here for the disk, and `backlog` in the driver. A link that is marked as behind gets a
+        // repair.
         if peer.held_bytes + peer.backlog > self.config.limits.link_bytes_max {
             self.links.set_behind(to, true);
             self.stats.pushes_dropped += records.len() as u64;
@@ -143,7 +150,7 @@ impl<S: Model> Replica<S> {
             return Vec::from([records]);
         }
 
-        // The head and the new ids of the frame take some of it.
+        // Leave an eighth of the frame for its header, and for the replica ids that it names for the first time.
         let room = frame_bytes_max.saturating_sub(frame_bytes_max / 8).max(1);
         let limits = &self.config.limits;
         let mut frames = Vec::new();
@@ -151,7 +158,8 @@ impl<S: Model> Replica<S> {
         let mut bytes = 0;
         let mut dots = 0;
         for record in records {
-            // A replica with only hint links and no disk keeps no log, so the size is estimated there.
+            // The log knows the encoded size of a record, and gives 0 if it lacks the record. A replica with only hint
+            // links and no disk keeps no log, so the size is estimated there.
             let logged = self.journal.log().len_of(record.own);
             let record_bytes =
                 if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);

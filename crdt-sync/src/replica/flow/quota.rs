@@ -81,10 +81,16 @@ impl<S: Model> Replica<S> {
     pub(super) fn exceeds_quota(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         let (Some(bytes_max), Some(peer)) = (self.quota_of(from), self.links.get(from)) else { return false };
         let received = self.journal.received();
+
+        // A `Hello` has the hash of all that its sender has received. `acked` is what the writer was known to have,
+        // with its refused edits. So a match means that it has what is here, those edits, and nothing else.
+        // `union_with` returns whether that has added any dot.
         let has_only_refused_edits = |hash| {
             let mut all = received.clone();
             all.union_with(&peer.acked) && self.journal.sketch().key().set(&all) == hash
         };
+
+        // `bars` gives the writer's last refusal, unless its next attempt is due.
         match (message, self.quota.bars(from)) {
             // A held writer announces edits that are new here. They may be deletions, so it gets another attempt.
             (Message::Have(dots), _) if self.quota.holds(from) && !dots.difference(received).is_subset(&peer.acked) => {
@@ -142,7 +148,8 @@ impl<S: Model> Replica<S> {
                 self.step_repair(None, now, |repairs, _, actions| repairs.clear_stage(actions));
             }
 
-            // Another writer's large upload has to end first.
+            // Another writer's large upload has to end first. This one is dropped, and its writer retries after a
+            // pause.
             #[cfg(feature = "relay")]
             Err(Overflow::Turn) => {
                 self.quota.postpone(from, now);
@@ -165,6 +172,7 @@ impl<S: Model> Replica<S> {
         bytes_max: u64,
         now: Now,
     ) -> Result<(), Overflow> {
+        // Only a transfer has these sizes: what it has brought so far, and what the whole stage holds.
         if let Some((uploaded, staged)) = self.delivery.repairs.taken(from, repair) {
             let ceiling = self.quota.ceiling::<S>(&self.state);
             if size_of(uploaded) > upload_bytes_max(ceiling) {
@@ -175,6 +183,7 @@ impl<S: Model> Replica<S> {
             }
         }
 
+        // `arrived` is the entries that wait for the end of this repair, in its buffer and in the stage.
         #[cfg(feature = "relay")]
         if let Some(arrived) = self.delivery.repairs.arrived(from, repair) {
             self.quota.check_upload::<S>(&self.state, (from, repair), &arrived, entries, now)?;
@@ -192,6 +201,8 @@ impl<S: Model> Replica<S> {
         } else {
             self.check_delta(delta).is_ok()
         };
+
+        // A record that removes entries may make room, so it earns its writer another attempt.
         if !fits {
             self.quota.hold(from, !delta.retired().is_empty());
         }
@@ -223,6 +234,8 @@ impl<S: Model> Replica<S> {
     fn refuse_repair(&mut self, peer: PeerId, repair: RepairId, excess: Excess, now: Now) {
         self.quota.refuse(peer, excess, now);
         self.cancel_repair_as_busy(peer, repair, now);
+
+        // An upload that is refused `is_early`, before its end, has left its entries in the stage.
         self.step_repair(Some(peer), now, |repairs, _, actions| repairs.discard(peer, excess.is_early, actions));
         self.report_over_quota(peer, excess.over);
     }
@@ -237,6 +250,8 @@ impl<S: Model> Replica<S> {
     /// Reports a refusal to the application, and to the writer if its release knows that message.
     fn report_over_quota(&mut self, peer: PeerId, over: OverQuota) {
         self.events.push_back(Event::WriterOverQuota { peer, over });
+
+        // The feature bit for transfers also says that the peer knows `OverQuota`.
         if self
             .links
             .get(peer)
@@ -250,7 +265,8 @@ impl<S: Model> Replica<S> {
     /// Handles a server's notice that this replica's edits exceed its quota.
     pub(super) fn handle_over_quota(&mut self, peer: PeerId, over: OverQuota, now: Now) {
         self.events.push_back(Event::OverQuota { peer, over });
-        // Only a repair ends the refusal, so the link must not rest.
+        // Only a successful repair ends the refusal. Marking the link as behind keeps its periodic repairs from
+        // pausing.
         self.links.set_behind(peer, true);
         // After the first refusal, open a repair. It succeeds at once if only a proposed commit was refused. If the
         // server had opened the refused repair, this one brings the server's part.
@@ -264,6 +280,7 @@ impl<S: Model> Replica<S> {
         let held = self.links.get(link).filter(|_| self.quota.holds(link));
         self.quota.forget(link);
         if let Some(peer) = held {
+            // Note all that the writer is known to have, so that the part which is missing here gets requested.
             self.delivery.gaps.hear(&peer.acked);
             self.notice_gaps(now);
         }

@@ -61,7 +61,8 @@ impl<S: Model> Replica<S> {
     pub(super) fn begin_first_repair(&mut self, link: PeerId, other: ReplicaId, now: Now) {
         let Some(peer) = self.links.get(link) else { return };
         if peer.is_repaired_at_once {
-            // The repair may have timed out while the peer was silent.
+            // This side has opened one already, but it may have timed out while the peer was silent. If it is still
+            // open, this does nothing.
             self.repair_with(link, now);
         } else if peer.owes_first_repair() {
             // The peer opens it, and this side answers in as few round trips as it can.
@@ -113,7 +114,8 @@ impl<S: Model> Replica<S> {
         self.learn_from_repair(from, &message, now);
         self.commit(now);
         let before = self.delivery.repairs.transfer(from);
-        // The last answer ends a transfer at the sender, and the sender's word at the receiver.
+        // A transfer that ends with this message is gone afterwards, so its last progress is built from `before`. The
+        // last `Pull` completes it at the sender, and a `Partial` cancellation at the receiver.
         let completes = matches!(
             message,
             Message::Transfer(_, TransferMessage::Pull) | Message::Cancel { reason: CancelReason::Partial, .. }
@@ -163,20 +165,23 @@ impl<S: Model> Replica<S> {
             _ => None,
         };
         let Some(summary) = summary else { return };
+
+        // `credible` leaves out the dots that this peer is not trusted to name.
         self.check_identity(&self.view().credible(from, &summary.received), now);
 
-        // Only a summary without a base lists all that the peer has. It may show that this client's server is new and
-        // empty, and so cannot confirm the id that the client had before a restart.
+        // A summary with a `base` leaves out what both had after an earlier repair. Only one without lists all that the
+        // peer has. It may show that this client's server is new and empty, and so cannot confirm the id that the
+        // client had before a restart.
         if summary.base.is_none() {
             self.check_home(from, &summary.received);
         }
 
-        let (count, theirs) = summary.retired;
-        self.links.note_retirements(from, theirs);
-        // Make the tables of retired replicas equal first, as summaries leave out the retirements that both know. A
-        // peer with more rows goes first: it may recognise this table, and send only what came since. If it does not,
-        // the end of the repair is early enough.
-        if count <= self.roster.retired_digest().0 {
+        let (retired_count, retired_hash) = summary.retired;
+        self.links.note_retirements(from, retired_hash);
+        // Send this side's table of retired replicas first, as summaries leave out the retirements that both know. If
+        // the peer's table has more rows, wait instead: the peer may recognise this one by its hash, and send only the
+        // newer rows. `repair_ended` sends whatever is left.
+        if retired_count <= self.roster.retired_digest().0 {
             self.exchange_retirements(from, now);
         }
     }
@@ -226,6 +231,8 @@ impl<S: Model> Replica<S> {
             self.journal.wake_sketch(&self.state);
         }
 
+        // Datagram links may lose frames, so their repairs have a timeout of their own. `is_sending` tells a repair
+        // whether bytes are still queued for a peer, here or in the driver.
         let is_lossy = peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Datagram);
         let timing = &self.config.timing;
         let peers = self.links.peers();
@@ -253,10 +260,13 @@ impl<S: Model> Replica<S> {
             if !self.admit_action(&action, now) {
                 break;
             }
+
+            // The `rescue` part learns from the repair whether this peer has other edits under own dots.
             self.with_rescue(|rescue, cx| rescue.follow_repair(cx, &action));
             match action {
                 RepairAction::Send(to, message) => self.send(to, message),
                 RepairAction::PushFromLog { peer, dots, then } => self.push_from_log(peer, dots, then, now),
+                // Merge the result and store it. The repair goes on once that batch is durable.
                 RepairAction::Commit { peer, repair, delta, received, frontier, tier: _ } => {
                     self.note_peer_has(peer, &received, now);
                     self.report_peer_has(peer);
@@ -273,6 +283,8 @@ impl<S: Model> Replica<S> {
                     self.note_peer_has(peer, &received, now);
                     self.report_peer_has(peer);
                 }
+
+                // `retired` is the hash of the peer's table of retired replicas.
                 RepairAction::SameTable { peer, retired } => self.links.note_retirements(peer, retired),
                 RepairAction::Ended { peer, tier } => self.repair_ended(peer, tier, now),
                 RepairAction::TooLarge { peer } => self.events.push_back(Event::TooLarge { peer }),
@@ -282,7 +294,7 @@ impl<S: Model> Replica<S> {
 
         self.commit_received(now);
         if self.config.durability == Durability::Memory {
-            // What was committed is as durable as it gets, and nobody comes to say so.
+            // Without a disk, no report of a completed write will come, so continue the repairs now.
             self.repairs_durable(self.journal.durable_ticket(), now);
         }
         self.repair_in_turn(now);
@@ -318,7 +330,8 @@ impl<S: Model> Replica<S> {
     ) {
         let mut news = News { received: received.difference(self.journal.received()), ..News::default() };
 
-        // To find conflicts, it matters what the peer had before this repair, if that is known.
+        // Conflicts are found by what the peer had seen when it made its edits. `received` may also count edits that
+        // this repair has just sent it, and `had` is then the set without those.
         let had = from.and_then(|peer| self.delivery.repairs.take_had(peer));
         let arrival = Arrival::State(had.as_ref().unwrap_or(received), from.map(|_| frontier), now);
         let (moves, changes) = self.merge_delta(delta, arrival);
@@ -351,6 +364,8 @@ impl<S: Model> Replica<S> {
         received.union_with(delta.own());
         self.view().check_jump(&received)?;
         self.view().check_jump(delta.retired())?;
+
+        // A delta that removes dots beyond `received` was made on more than `seen` says, so it is refused, too.
         if self.journal.has_failed()
             || !seen.is_subset(self.journal.received())
             || !delta.retired().is_subset(&received)
@@ -358,7 +373,8 @@ impl<S: Model> Replica<S> {
             return Ok(false);
         }
 
-        // If own edits had to get new dots, the checks above are out of date.
+        // The delta may have other edits under the dots of unsent own ones, which then get new dots. That changes what
+        // is received here, so start over.
         if self.reissue_on_conflict(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
             return self.merge_foreign(delta, seen, frontier, now);
         }
@@ -366,6 +382,8 @@ impl<S: Model> Replica<S> {
         // The delta may name dots of this replica's id that another run has made.
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
         self.check_identity(&received, now);
+
+        // The delta brings no new dot, and changes no entry.
         if received.is_subset(self.journal.received()) && self.state.moves_of(&delta) == Moves::default() {
             return Ok(true);
         }
@@ -373,7 +391,8 @@ impl<S: Model> Replica<S> {
         // Close the open record first, as its edits were made without this delta.
         self.commit(now);
 
-        // Without a plausible frontier, the last dot of each writer stands in for it.
+        // A frontier has only dots that are the last of their writers. If the caller's is empty or has others, all
+        // those last dots stand in for it.
         let last = last_dots(&received);
         let frontier = if !frontier.is_empty() && frontier.is_subset(&last) { frontier } else { &last };
         self.merge_remote_state(delta, &received, frontier, None, now);
@@ -399,6 +418,7 @@ impl<S: Model> Replica<S> {
             return self.drop_repair(peer, now);
         }
 
+        // `then` must follow the last record, so it waits for those that have to be read from the disk.
         if found.on_disk.is_empty() {
             self.send(peer, then);
         } else {

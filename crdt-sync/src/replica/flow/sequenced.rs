@@ -93,6 +93,8 @@ impl<S: Model> Replica<S> {
     /// still missing, the record waits for them like a pushed one.
     pub(crate) fn take_entry(&mut self, entry: &Entry<S>, now: Now) -> Result<(), SequencerError> {
         let record = &entry.record;
+
+        // Commits are edits under a shared id, `voting.group()`.
         if record.own.replica != self.voting.group() || !matches!(record.payload, Payload::Edit(_)) {
             return Err(SequencerError::damaged("an entry is no commit of this scope"));
         }
@@ -104,12 +106,15 @@ impl<S: Model> Replica<S> {
             && (!record.after.is_subset(self.journal.received()) || self.rescue.names_unshown(&self.view(), record))
         {
             match self.import(&entry.causes, now) {
+                // `Gap` means that the parcel builds on edits that are not here. Peers can still bring the causes then.
                 Ok(_) | Err(ParcelError::Gap) => {}
                 Err(error) if error.is_newer() => return Err(SequencerError::Newer(error.to_string())),
                 Err(error) => return Err(SequencerError::damaged(error)),
             }
         }
 
+        // Check the record for signs that this replica's id is used elsewhere. Then apply it, unless it waits already.
+        // One that is here is only compared with the log.
         self.check_named(record, now);
         let mut news = News::default();
         if record.own.is_within(self.journal.received()) {

@@ -122,6 +122,10 @@ impl<S: Model> Replica<S> {
         let timers = [self.links.due(), self.order.due(), self.rights.due(), self.quota.due()];
         let has_other_voters =
             self.config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|id| *id != self.id()));
+
+        // `conflicts` is the application's watch for them, and a *frozen* replica refuses edits, as when it waits for a
+        // fresh id. The `rescue` part may be comparing a peer's entries with own ones, or hold own edits that were
+        // never sent or can still get new dots.
         self.journal.is_stored()
             && timers.iter().all(Option::is_none)
             && self.delivery.is_at_rest()
@@ -140,6 +144,8 @@ impl<S: Model> Replica<S> {
     /// refused since. Clients open their own repairs. Another server may sleep, too, so it must have all edits and know
     /// all retired replicas.
     fn needs_no_repair(&self, link: PeerId, peer: &Peer) -> bool {
+        // The peer knows all retired replicas if it has reported the same hash of that table, or was sent its newest
+        // change.
         let has_retirements = peer.retirements_heard == Some(self.roster.retired_digest().1)
             || peer.retirements_sent == self.roster.newest_change();
         let will_catch_up = peer.rank != Rank::Server || has_retirements && peer.acked == *self.journal.received();
@@ -238,6 +244,8 @@ impl<S: Model> Sleeping<S> {
     /// If that is damaged, or is not what the replica had when it fell asleep.
     pub(crate) fn restore(&self, loaded: Loaded) -> Result<Restored<S>, OpenError> {
         let state = loaded.state_as(self.data, self.links.seed())?;
+
+        // Compute the hash of the live entries again, with the same key as before the sleep.
         let mut sketch = LiveSketch::asleep(self.journal.sketch().key());
         sketch.wake(|| state.live());
         if *state.seen() != self.state.seen || sketch.sum() != self.state.state_hash {

@@ -123,12 +123,15 @@ impl<S: Model> Replica<S> {
             return;
         }
 
-        // Idle links may pause their repairs.
+        // A link on which nothing happens may pause its periodic repairs. `rest` tracks that, and `spares` says which
+        // peers are skipped. It is a copy, as `begin` needs a view of `self`.
         let mut rest = self.delivery.rounds.rest;
         let may_repair = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
 
-        // Most rounds among very many writers skip the peers that seem to lack nothing.
+        // Each repair looks at all writers. So with very many, most rounds choose only among the peers that may have
+        // missed something (not `is_in_step`). `is_worth_a_repair` leaves out readers, and servers at which this
+        // replica may only read and has nothing to get.
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
         let is_due =
             |peer: &Peer| may_repair && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
@@ -163,20 +166,22 @@ impl<S: Model> Replica<S> {
         let mut exist = self.delivery.inbox.causes();
         exist.union_with(&self.delivery.gaps.claimed(&view!(self), &|link| !self.quota.holds(link)));
         exist.union_with(&self.dots_needed_by_calls());
+
+        // Records that wait in the inbox are here already, although they are not applied.
         exist.difference(self.journal.received()).difference(&self.delivery.inbox.dots())
     }
 
-    /// Returns the missing dots that calls wait for and somebody may have. A client can make up ids in its token:
-    /// nobody is asked for those that no peer has mentioned.
+    /// Returns the missing dots that calls wait for and somebody may have. A client can make up ids in its token, so
+    /// the dots of an id are left out unless the state, the list of replicas or a peer knows it.
     fn dots_needed_by_calls(&self) -> DotSet {
-        let names = |peer: &Peer, id| {
-            let is_there = peer.open.as_ref().is_some_and(|open| open.replica == id || open.former == Some(id));
-            is_there || peer.acked.last(id) > 0
+        let knows_id = |peer: &Peer, id| {
+            let is_its_own = peer.open.as_ref().is_some_and(|open| open.replica == id || open.former == Some(id));
+            is_its_own || peer.acked.last(id) > 0
         };
         let mut needs = DotSet::new();
         for (id, first, last) in self.calls.needs().difference(self.journal.received()).runs() {
             let is_known = self.state.seen().last(id) > 0 || self.roster.standing(id).is_some();
-            if is_known || self.links.peers().values().any(|peer| names(peer, id)) {
+            if is_known || self.links.peers().values().any(|peer| knows_id(peer, id)) {
                 needs.insert_run(id, first, last);
             }
         }
@@ -216,6 +221,8 @@ impl<S: Model> Replica<S> {
             if faulty!(self.config, HoleVoid) {
                 self.journal.note_all_received(&wanted);
             }
+
+            // Repair with a random peer that is known to have some of the dots (`acked`), or else with any.
             let holders = self.view().partners(|_, peer| !peer.acked.intersection(&wanted).is_empty());
             let holders = if holders.is_empty() { self.view().partners(|_, _| true) } else { holders };
             if !holders.is_empty() {
@@ -243,8 +250,8 @@ impl<S: Model> Replica<S> {
         }
 
         let chosen = partners[self.draw.below(partners.len())];
-        // The own dots are left out if they have many writers. Announcements and repairs tell them, too, and name only
-        // the writers that are new.
+        // A row is a replica with the dots that it has on disk. This replica's own row is left out if its dots have
+        // many writers. Announcements and repairs tell the same more cheaply, as they name only the writers with news.
         let own = Some(self.journal.durably_received())
             .filter(|dots| dots.replica_count() <= MANY_WRITERS)
             .cloned()
@@ -260,7 +267,7 @@ impl<S: Model> Replica<S> {
         let bytes_max = self.view().frame_bytes_max(chosen) / 2;
 
         // Send as many rows as fit a frame. They begin at a random one, so that each has its turn.
-        let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).collect::<Vec<_>>();
+        let rows = (start..start + rows.len()).map(|index| rows[index % rows.len()]).collect::<Vec<_>>();
         let rows = self.links.take_unsent(chosen, &rows, &self.roster, bytes_max);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));

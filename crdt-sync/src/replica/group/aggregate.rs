@@ -38,8 +38,8 @@ impl Aggregate {
             return true;
         }
 
-        // The list of that version has not arrived, as it was too long for a frame. These dots may be wrong for the
-        // members of the earlier one.
+        // These dots belong to a list that is not here, as when it was too long for a frame. The members of an earlier
+        // list may not all have them, so they are ignored.
         if update.version != self.version || self.version == 0 {
             return false;
         }
@@ -52,6 +52,8 @@ impl Aggregate {
     pub(super) fn advance_to(&mut self, newer: &Self, is_forced: bool) -> Option<Update> {
         let Self { members, links_min, dots, .. } = newer;
         let update = if Arc::ptr_eq(members, &self.members) || *members == self.members {
+            // With the same members, send only the new dots. Each writer's run is extended back to its first dot where
+            // `newer` has all of those, as that takes fewer bytes.
             let dots = from_the_first(&dots.difference(&self.dots), dots);
             Update { version: self.version, members: Vec::new(), links_min: *links_min, dots }
         } else {

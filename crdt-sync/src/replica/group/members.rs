@@ -75,7 +75,8 @@ fn take_unsent(view: &View<'_>, to: PeerId, sent: &mut Option<u64>) -> Introduct
     let peer = view.peers.get(&to).and_then(Peer::member);
     let members: Vec<ReplicaId> = view.roster.counted_since(before).filter(|member| Some(*member) != peer).collect();
 
-    // In a first list, nobody is named as returned, as that may have been long ago.
+    // A first list names nobody as returned: a member may have returned long ago and died since, and the peer would
+    // count it again.
     let returned =
         members.iter().copied().filter(|member| before.is_some() && view.roster.was_dormant(*member)).collect();
     Introduction { members, returned }

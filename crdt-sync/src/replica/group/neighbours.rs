@@ -74,7 +74,8 @@ impl Usage {
     /// Adopts how the tree reaches the peer now. A change that may be due to an election under way is delayed, and the
     /// time to check again is returned.
     fn follow(&mut self, reach: Reach, now: Steady) -> Option<Steady> {
-        // The change applies at once if the tree did not reach the peer before, or uses this link now.
+        // The change applies at once if the tree did not reach the peer before, or uses this link now. Any other change
+        // must last for `SETTLES_WITHIN`, as a tree that is still forming lacks members and links.
         let is_certain = reach == self.reach || self.reach == Reach::Not || reach == Reach::ByThisLink;
         let settles_at = *self.in_doubt_since.get_or_insert(now) + SETTLES_WITHIN;
         if !is_certain && now < settles_at {
@@ -112,7 +113,8 @@ impl Group {
             }
         }
 
-        // A link hears of the members before it carries acknowledgements.
+        // Send each near peer the counted members before it gets acknowledgements. Otherwise it could take an edit for
+        // stable that one of those members lacks.
         near.into_iter().for_each(|link| self.introduce_members(cx, link));
         self.change_lanes(cx);
 
@@ -124,8 +126,9 @@ impl Group {
 
     /// Notes for each link how the tree reaches its peer, and plans a review for the changes that have to settle first.
     fn follow_tree(&mut self, cx: &Context<'_>) {
-        let mut next = None;
+        let mut review_at = None;
         for (id, link) in self.links.iter_mut() {
+            // `lists` says whether the tree's last list of members has this one.
             let reach = if self.tree.parent() == Some(*id) || self.stability.has_child(*id) {
                 Reach::ByThisLink
             } else if cx.counted_member(*id).is_some_and(|member| self.stability.lists(member)) {
@@ -133,9 +136,9 @@ impl Group {
             } else {
                 Reach::Not
             };
-            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut next, at));
+            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut review_at, at));
         }
-        next.into_iter().for_each(|at| self.plan_review(at));
+        review_at.into_iter().for_each(|at| self.plan_review(at));
     }
 
     /// Returns the links that must stay near to connect the group: those of the tree, and those to members that it does
@@ -153,7 +156,8 @@ impl Group {
             return bridges;
         }
 
-        // An overloaded group is slow to form its tree, and more near links would make it slower. So they take turns.
+        // An overloaded group is slow to form its tree, and more near links would make it slower. So the unreached
+        // links take turns: in each period, the one with the least hash of the period and its id is the bridge.
         let turn_ms = SETTLES_WITHIN.as_millis() as u64;
         let turn = cx.now.0 / turn_ms;
         bridges.extend(
@@ -186,7 +190,8 @@ impl Group {
             return links;
         }
 
-        // Voters wait for each other's records and acknowledgements at each commit.
+        // Voters are the servers that agree on the order of commits, and wait for each other's records and
+        // acknowledgements at each one. `everybody` includes the future voters during a change.
         let is_voter = |id| cx.view.voting.electorate().is_some_and(|all| all.everybody().any(|voter| voter == id));
         let leads_to_voter = |link: &PeerId| cx.peer(*link).and_then(Peer::member).is_some_and(is_voter);
         let mut chosen: Vec<PeerId> =

@@ -44,7 +44,8 @@ impl Patience {
         let mut late = DotSet::new();
         for (writer, first, last) in missing.runs() {
             let route = routes.get(writer).filter(|route| is_busy(*route)).and_then(|route| view.peers.get(&route));
-            // A peer announces only what it does not push. So dots that it has claimed already are not on their way.
+            // `acked` is what the peer has sent or announced. It announces only what it does not push. So if it has
+            // named a dot of this run or a later one, the run is not on its way.
             if route.is_some_and(|peer| peer.acked.last(writer) < first) {
                 late.insert_run(writer, first, last);
             }

@@ -112,6 +112,7 @@ impl Stability {
         self.parent_heard = now;
         self.report_due = Some(now + GATHER_FOR);
 
+        // The timer for a stall runs only while edits wait for the result.
         if self.stall_due.take().is_some() {
             self.stalls += 1;
             self.watch_for_stall(cx.view.on_disk, now);
@@ -132,7 +133,8 @@ impl Stability {
         if self.stall_due.is_none_or(|due| cx.now < due) {
             return false;
         }
-        // Where the group has become dense, the result has no dots.
+        // If the group is no longer sparse, the result has no dots and cannot grow, so that is no stall. Otherwise the
+        // timer stays set, by which `start_anew` counts the stall.
         self.stall_due = self.stall_due.filter(|_| self.result.is_sparse());
         self.stall_due.is_some()
     }
@@ -150,7 +152,8 @@ impl Stability {
     fn subtree(&mut self, cx: &Context<'_>) -> Aggregate {
         let mut dots = if self.result.is_sparse() { cx.view.on_disk.clone() } else { DotSet::new() };
 
-        // An outsider that has ceased to count is dropped from the list on the way.
+        // Keep only the dots that each outsider is known to have (`among`). `known_of` is `None` for one that has
+        // ceased to count, which is dropped from the list.
         let outsider_count = self.outsiders.len();
         self.outsiders.retain(|outsider| {
             let known = cx.view.roster.known_of(*outsider);
@@ -160,6 +163,7 @@ impl Stability {
             self.subtree_members = None;
         }
 
+        // The fewest near links of any member show the root whether the group is sparse.
         let mut links_min = self.near_count;
         for Child { report, .. } in self.children.values() {
             links_min = links_min.min(report.links_min);
@@ -250,11 +254,14 @@ impl Group {
         stability.linked_outsiders.clear();
         stability.subtree_members = None;
         for (id, peer) in cx.view.peers.iter().filter(|(_, peer)| peer.is_open()) {
+            // `link` is `None` for an outsider, and `member` is the id of a peer that stores the data.
             let link = self.links.get(id);
             stability.linked_outsiders.extend(peer.member().filter(|_| link.is_none()));
 
             let Some(member) = peer.member().filter(|member| cx.view.roster.counts(*member)) else { continue };
             stability.outsiders.extend(link.is_none().then_some(member));
+
+            // An outsider's link is always near. A member's is counted only after its first successful repair.
             near.extend(link.is_none_or(|link| link.usage.is_near() && peer.is_repaired).then_some(member));
         }
         stability.linked_outsiders.sort();
@@ -279,6 +286,8 @@ impl Group {
         let child = stability.children.get_or_insert_with(from, Child::default);
         child.heard = cx.now;
         child.has_news |= !update.dots.is_empty();
+
+        // `apply` returns whether the subtree's members or its count of links have changed, and not only its dots.
         if child.report.apply(update) {
             stability.subtree_members = None;
             plan(&mut stability.report_due, cx.now + GATHER_FOR);
@@ -287,7 +296,8 @@ impl Group {
         }
 
         if is_new {
-            // Its subtree may have moved here from another child, which leaves the result as it is.
+            // Send the new child the result now. If its subtree has only moved here from another child, the result does
+            // not change, and nothing else would send it.
             self.publish(cx);
             self.plan_review(cx.now);
         }
@@ -312,6 +322,8 @@ impl Group {
             stability.heartbeat_due = None;
         } else if !was_sparse {
             stability.heartbeat_due = Some(cx.now + heartbeat_every(cx.view.config));
+
+            // No heartbeats were due so far, so the children's silence counts from now.
             stability.children.values_mut().for_each(|child| child.heard = cx.now);
             plan(&mut stability.report_due, cx.now);
         }

@@ -88,6 +88,8 @@ impl Group {
             return;
         };
 
+        // The tree should run along neighbours. A lost parent is replaced at once. One that has only ceased to be a
+        // neighbour still works, so that election is rate-limited.
         let is_neighbour = self.links.get(&parent.link).is_some_and(|link| link.usage.is_neighbour());
         let rebuild_at = self.tree.elected_at + REBUILD_EVERY;
         let is_outdated = parent.was_neighbour && !is_neighbour;
@@ -103,7 +105,7 @@ impl Group {
     /// review.
     fn best_candidate(&mut self, cx: &Context<'_>) -> Option<(Election, Parent)> {
         let mut ready = Vec::new();
-        let mut next = None;
+        let mut review_at = None;
         for (id, link) in self.links.iter() {
             let Candidacy { heard, heard_at, .. } = link.candidacy;
             if heard <= self.tree.election || cx.counted_member(*id).is_none() {
@@ -113,11 +115,11 @@ impl Group {
             if was_neighbour || heard_at + BRIDGE_DELAY <= cx.now {
                 ready.push((heard, Parent { link: *id, was_neighbour }));
             } else {
-                super::plan(&mut next, heard_at + BRIDGE_DELAY);
+                super::plan(&mut review_at, heard_at + BRIDGE_DELAY);
             }
         }
 
-        next.into_iter().for_each(|at| self.plan_review(at));
+        review_at.into_iter().for_each(|at| self.plan_review(at));
         ready.into_iter().max_by_key(|(election, parent)| (*election, parent.was_neighbour))
     }
 

@@ -83,13 +83,18 @@ impl Identity {
         let Some(former) = &self.former else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
         let votes = |id: &&ReplicaId| voters.is_some_and(|voters| voters.contains(**id));
-        // Other voters count although they are new: a voter may be restarted before it has met anybody.
+        // `met` also has the other voters that were no witnesses, as a voter may be restarted before it has met
+        // anybody.
         let is_shown = !former.met.is_empty();
+
+        // Of three voters, for example, both others are needed: either may be the only one that shared a majority with
+        // this one. `voters` is `None` unless the former id is a voter's.
         let enough = voters.map_or(0, |voters| voters.ids().len() - voters.majority() + 1);
         if !is_shown || former.met.iter().filter(|id| **id != former.replica).filter(votes).count() < enough {
             return false;
         }
 
+        // A retired witness writes no more, and is not waited for.
         let is_heard = |id| former.met.contains(id) || roster.retired().contains_key(id);
         let is_confirmed = has_waited || self.back.is_relay || former.witnesses.iter().all(is_heard);
         if !is_confirmed {
@@ -134,9 +139,11 @@ impl Identity {
     pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::types::Own> {
         const SKIPPED: u64 = 1 << 16;
         let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
+
+        // An inherited id begins with `last` at 0. So a `last` that is above 0 and covers all seen dots was set by an
+        // earlier skip.
         let used = seen.last(former.replica);
         if former.last >= used.max(1) {
-            // It has done so before.
             return None;
         }
         former.last = used + SKIPPED;
@@ -152,6 +159,8 @@ impl Identity {
     pub(crate) fn adopt(&mut self, config: &Config, received: &DotSet, fresh: ReplicaId) {
         // The store may be an older copy, in which ids are free that have been lent since.
         self.doubt_lent(config);
+
+        // `switch_to` clears the former id, so take it out first and put it back.
         let stood_as = self.stand_anew(config);
         self.switch_to(received, Writer::new(fresh));
         self.former = stood_as;

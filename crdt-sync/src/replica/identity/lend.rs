@@ -37,17 +37,17 @@ impl Identity {
         on_disk: &DotSet,
         now: Now,
     ) -> Option<(ReplicaId, u64)> {
-        let out = self.lent.values().filter(|last| last.is_none()).count();
+        let out_count = self.lent.values().filter(|last| last.is_none()).count();
         // A tab lends nothing: its `lent` holds the id that it has borrowed.
-        if config.role != Role::Replica || out >= config.limits.lent_ids_max {
+        if config.role != Role::Replica || out_count >= config.limits.lent_ids_max {
             return None;
         }
 
-        let back = |(replica, last): &(&ReplicaId, &Option<u64>)| {
+        let is_free = |(replica, last): &(&ReplicaId, &Option<u64>)| {
             faulty!(config, LentAgain) || last.is_some_and(|last| is_within(**replica, last, on_disk))
         };
-        let again = self.lent.iter().find(back).map(|(replica, last)| (*replica, last.unwrap_or_default()));
-        let loan = again.or_else(|| self.pool.pop().map(|fresh| (fresh, 0)));
+        let returned = self.lent.iter().find(is_free).map(|(replica, last)| (*replica, last.unwrap_or_default()));
+        let loan = returned.or_else(|| self.pool.pop().map(|fresh| (fresh, 0)));
         match loan {
             Some((replica, _)) => self.note_out(replica, now),
             None => events.push_back(Event::IdsWanted),
@@ -89,6 +89,8 @@ impl Identity {
     pub(crate) fn has_own_past(&self, config: &Config, received: &DotSet) -> bool {
         let me = self.writer.id();
         let last = self.writer.last();
+
+        // Only a tab borrows. A server's `lent` holds the ids that it has lent to others.
         config.role == Role::Replica || !self.lent.contains_key(&me) || is_within(me, last, received)
     }
 

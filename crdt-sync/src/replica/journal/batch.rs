@@ -94,11 +94,14 @@ impl<S: Model> Journal<S> {
             }
             // Gossip names no dot, and a slow disk must not make this replica look dead.
             Message::Gossip(_) => self.disk.durable,
-            // An answer that names no dots, or is forwarded for another replica, was checked against the disk already.
-            // It waits only for a batch that was demanded.
+            // An answer that names no dots, or is forwarded for another replica (`of`), was checked against the disk
+            // already. It waits only for a batch that `demand_batch` has forced, which proves that no other replica has
+            // taken this store over.
             Message::Answer(answer) if answer.frontier.is_empty() || answer.of.is_some() => {
                 self.disk.durable.max(self.disk.demanded)
             }
+
+            // Changes have taken effect whose batch was put off, so the message waits for that batch.
             _ if self.disk.is_awaited => self.next_ticket(),
             _ => self.disk.last,
         }
@@ -149,7 +152,9 @@ impl<S: Model> Journal<S> {
     /// Returns what [`Meta`] keeps of the journal, for this writer.
     pub(crate) fn to_store(&self, writer: &Writer) -> StoredJournal {
         let Disk { lease, time_hi, clean, marker, .. } = self.disk;
-        // After a clean stop no counter is skipped: everybody would wait for the records of the gap.
+        // In lease mode, store the end of the reserved counters, as any of them may have been sent before a crash.
+        // After a clean close, store the last one that was used. Otherwise the next run would skip counters, and peers
+        // would wait for ever for their records.
         let is_leased = self.durability == Durability::Lease && !clean;
         StoredJournal { last: if is_leased { lease.last } else { writer.last() }, time_hi, clean, marker }
     }
@@ -202,6 +207,8 @@ impl<S: Model> Journal<S> {
     /// There is no need if the wall clock has passed the bound. The next timestamp raises it again.
     pub(crate) fn release_timestamps(&mut self, now: Now) {
         let issued = self.clock.last();
+
+        // A timestamp is a millisecond with a counter, and the bound has the counter 0. So round up.
         let bound = issued.ms() + u64::from(issued.counter() > 0);
         if bound.max(now.wall.0) < self.disk.time_hi {
             self.disk.time_hi = bound;
@@ -221,6 +228,8 @@ impl<S: Model> Journal<S> {
         }
         batch.meta = meta;
         batch.checkpoints = checkpoints;
+
+        // Turn the dots of the added and removed entries into rows, reading the entries from the state.
         self.stored.write::<S>(state, put, remove, &mut batch);
         self.disk.last_at = now.steady;
         self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));

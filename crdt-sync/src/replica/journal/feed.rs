@@ -43,12 +43,14 @@ impl<S: Model> Journal<S> {
         let mut dots = moves.added.clone();
         dots.union_with(&moves.removed);
         dots.union_with(&moves.replaced);
+
+        // Estimate the size of the changes by the bytes of the affected entries, new and old. `weigh().0` is their sum.
         let fits = dots.len() <= UNWEIGHED_MAX || {
             delta.restrict(&dots).weigh().0.saturating_add(state.restrict(&dots).weigh().0) <= bytes_max
         };
         if !fits {
-            // The gap invalidates all earlier cursors. The random number of this run and the state make it differ from
-            // other gaps.
+            // The gap invalidates the cursors that consumers hold. The salt, from the random number of this run and a
+            // digest of the state, keeps a cursor from before another gap from passing as valid.
             let salt = instance ^ state.dots_digest();
             self.write_feed(|feed, rows| feed.skip(salt, rows));
         }

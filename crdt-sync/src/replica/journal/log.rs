@@ -130,7 +130,8 @@ impl<S: Model> Log<S> {
         if is_estimated { self.bytes.max(INDEXED_BYTES * self.items.len()) } else { self.bytes }
     }
 
-    /// Drops the oldest stable records beyond a short tail. Only a replica that is not active can ask for them.
+    /// Drops the oldest records while they are stable, except for a short tail. Only a replica that is not active can
+    /// still ask for them. The caller updates `dots`.
     fn drop_stable(&mut self, stable: &DotSet, limits: &Limits, dropped: &mut Vec<Own>) {
         let tail_bytes = limits.log_memory_bytes_max.max(ESTIMATED_LIMIT_MIN);
         while self.bytes + INDEXED_BYTES * self.items.len() > tail_bytes {
@@ -239,9 +240,12 @@ impl<S: Model> Log<S> {
             self.drop_stable(stable, limits, &mut dropped);
         }
 
-        // A little more than has to go: a log that is full is gone through once for many records.
+        // A full log is cut to 1/64 below its budget, so that one pass makes room for many further records.
         let is_full = self.charged_bytes(limits) > limits.log_bytes_max;
         let kept_max = limits.log_bytes_max - limits.log_bytes_max / 64;
+
+        // Each pass drops the oldest records for which `first` is true: the stable ones, and then those of other
+        // writers.
         for first in [&|own: &Own| own.is_within(stable), &|own: &Own| own.replica != me] as [&dyn Fn(&Own) -> bool; 2]
         {
             if !is_full || self.charged_bytes(limits) <= kept_max {

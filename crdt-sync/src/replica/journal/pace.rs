@@ -42,8 +42,8 @@ impl<S: Model> Journal<S> {
         self.disk.durable == self.disk.last
     }
 
-    /// Returns when a record that is opened now has to be closed and sent. A client counts from its last record, so the
-    /// first edit after a pause needs no timer.
+    /// Returns when a record that is opened now has to be closed and sent. A client counts the delay from the closing
+    /// of its last record, so its first edit after a pause is due at once.
     pub(super) fn flush_due(&self, config: &Config, is_client: bool, now: Now) -> Steady {
         let since = if is_client { self.recorded_at } else { now.steady };
         now.steady.max(since + config.timing.flush_after)

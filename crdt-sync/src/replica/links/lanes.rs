@@ -29,8 +29,8 @@ impl<S: Model> Links<S> {
     pub(crate) fn set_lane(&mut self, link: PeerId, lane: Lane) {
         self.change(link, |peer| {
             peer.lane = lane;
-            // A request to resume pushing a writer (`Graft`) goes only to near links. So a link that is not near would
-            // go on leaving out a writer that no other link brings any more.
+            // The peer's request to resume pushing a writer (`Graft`) goes only to its near links. If `spared` were
+            // kept, this link would go on leaving out a writer that no other link brings any more.
             peer.spared.clear();
         });
         self.list_near();

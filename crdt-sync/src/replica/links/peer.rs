@@ -226,6 +226,8 @@ impl Peer {
     /// and the link loses nothing.
     #[cfg(feature = "drive")]
     pub(crate) fn may_form_group(&self) -> bool {
+        // Only a client opens its first repair without waiting for the peer's introduction. `offers_group` is this
+        // side's offer.
         let is_client = self.is_home || self.is_repaired_at_once;
         self.offers_group && self.kind == LinkKind::Stream && self.rank == Rank::Server && !is_client
     }

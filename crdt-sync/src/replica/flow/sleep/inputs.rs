@@ -62,6 +62,7 @@ impl<S: Model> Sleeping<S> {
             return;
         }
 
+        // The second byte of a frame is the kind of its message.
         let kind = frame.get(1).copied().unwrap_or_default();
         if self.needs_data || !matches!(kind, HAVE | HELLO | KNOWN | GOSSIP) {
             return self.defer(Input::Frame(from, frame.to_vec()));
@@ -78,7 +79,8 @@ impl<S: Model> Sleeping<S> {
 
         let is_here = |dots: &DotSet| dots.is_subset(self.journal.received());
         match message {
-            // A postmark may show that the store is an older copy, which only the woken replica can handle.
+            // A postmark names the run of the replica that has made the sender's edits. It may show that this store is
+            // an older copy, which only the woken replica can handle.
             _ if postmark.is_some() => {}
             Message::Gossip(bytes) => return self.events.push_back(Event::Gossip { peer: from, bytes }),
             Message::Have(ref dots) if is_here(dots) => return self.note_peer_has(from, dots, now),
@@ -166,6 +168,7 @@ impl<S: Model> Sleeping<S> {
 
         self.send(from, Message::Same(hello.repair));
         if let Some(summary) = &hello.summary {
+            // `retired.1` is the hash of the peer's table of retired replicas.
             self.links.note_retirements(from, summary.retired.1);
         }
 
@@ -173,6 +176,8 @@ impl<S: Model> Sleeping<S> {
         let bytes = self.links.end_repair(&mut self.events, from, true);
         self.stats.repaired(RepairTier::Same);
         self.events.push_back(Event::Repaired { peer: from, by: RepairTier::Same, bytes });
+
+        // The peer has all edits, so stability waits for it from now on.
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.caught_up(member, now.steady);
         }
@@ -186,6 +191,7 @@ impl<S: Model> Sleeping<S> {
     /// Members become active only after the sleep, as that has to be stored. Until then, they hold back what they lack
     /// all the same.
     fn advance_stable(&mut self) {
+        // With many members or links, this work is rate-limited.
         if !self.roster.is_due(self.links.peers().len()) {
             return;
         }
@@ -214,7 +220,8 @@ impl<S: Model> Sleeping<S> {
 
     /// Sends one `Known` message, to the first queued peer for which there is news.
     fn send_known_rows(&mut self) {
-        // The own dots are included, unless they have too many writers to be sent this often.
+        // A row is a replica with the dots that it has on disk. This replica's own row is included, unless its dots
+        // have too many writers to be sent this often.
         let own = Some(self.journal.durably_received()).filter(|dots| dots.replica_count() <= MANY_WRITERS);
         let me = self.id();
         let own = own.cloned().map(Known::of);
@@ -229,7 +236,7 @@ impl<S: Model> Sleeping<S> {
         }
 
         if let Some((link, rows)) = news {
-            // There may be more than fits a frame.
+            // Queue the link again, as more rows may be unsent than fit one frame.
             self.links_to_update.push_back(link);
             self.send(link, Message::Known(rows));
         }
@@ -270,7 +277,7 @@ impl<S: Model> Sleeping<S> {
     /// Encodes the queued messages, and returns the next frame to send.
     pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
         while self.links.next_message().is_some() {
-            // Streams have no postmarks.
+            // A replica sleeps only with stream links, whose frames need no postmark. That is the `None`.
             let on_disk = self.journal.durably_received();
             self.links.encode_next(&self.config, &mut self.events, &mut self.stats, None, on_disk);
         }
