@@ -200,8 +200,7 @@ fn mixed(manner: Manner) -> usize {
             so_far.iter().for_each(|typed| author.hear(typed));
             author.hear_removal(&gone);
             let mut first = place;
-            let mut end = place;
-            for letter in 0..12 {
+            for (letter, end) in (0..12).zip(place..) {
                 if manner == Manner::InTwoSessions && letter == 6 {
                     author.id = ids[writer * 3 + 1];
                     author.last = 0;
@@ -213,7 +212,6 @@ fn mixed(manner: Manner) -> usize {
                 };
                 typed.push(author.type_at(at, &char::from(b'a' + writer as u8).to_string()));
                 first = first.min(at);
-                end += 1;
             }
         }
 
