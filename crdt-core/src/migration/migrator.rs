@@ -496,6 +496,7 @@ impl Migrator {
     /// Gathers the results that a state has of this migration, with their records and the edits of users in them.
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
         let records = Record::all(&state.held, &state.seen);
+        // Finding the dots of the old fields and counting edits both walk the state, so they are passed as closures.
         let old = || self.present_history(state).live;
         Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
     }

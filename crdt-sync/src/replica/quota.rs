@@ -174,7 +174,7 @@ impl Quota {
     }
 
     /// Checks that the data would fit all limits if this delta were merged. A delta without entries only removes, and
-    /// always fits.
+    /// always fits. The limit on memory counts only beside a quota, which a relay sets before it links a document.
     pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
         if self.bytes_max().is_none() || delta.entry_count() == 0 {
             return Ok(());

@@ -368,7 +368,7 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     let mut list = Causal::<WholeList<Counter>>::new();
     let mut history = History::new(9);
     let _ = list.edit(&mut b, |list| list.push().add(2));
-    list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(2))).1.keep();
+    list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(10))).1.keep();
 
     let version = list.clone();
     let _ = list.edit(&mut b, |list| list.remove(0..1));
@@ -376,7 +376,7 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     restores.into_iter().for_each(|delta| _ = list.merge(delta));
 
     let values = |list: &WholeList<Counter>| list.iter().flatten().map(Counter::value).collect::<Vec<_>>();
-    assert_eq!(values(&list), [4]);
+    assert_eq!(values(&list), [12]);
     list.edit(&mut a, |list| history.undo(list)).1.keep();
     assert_eq!(values(&list), [2]);
 }

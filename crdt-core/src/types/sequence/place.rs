@@ -296,7 +296,7 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
     while branch != ROOT && !holds_both(branch) {
         let (above, hook) = order.hook(branch);
 
-        // Only a place in the upper half of the usual depths is worth it. From a very deep place, any first gain is.
+        // Only a place less than `DEEP / 2` deep is worth it. If `place` is too deep, so is the first that fits.
         if order.depth(above) < DEEP / 2 || (is_too_deep && found.is_none()) {
             let child = |point: Point| order.towards(above, point.branch).map(|child| *order.hook(child).1);
             let (left, right) = (child(before), after.and_then(child));

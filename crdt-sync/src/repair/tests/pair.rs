@@ -375,7 +375,8 @@ fn altered_messages_change_nothing_or_nothing_wrong() {
             world.take(link.0, link.1, item);
         }
 
-        for (node, before) in world.nodes.iter().zip(&before) {
+        // The third node has taken no part.
+        for (node, before) in world.nodes.iter().zip(&before).take(2) {
             assert_eq!(node.state.validate(), Ok(()), "seed {seed}");
             refused += u64::from(node.state == *before);
         }

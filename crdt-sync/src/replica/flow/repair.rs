@@ -190,7 +190,7 @@ impl<S: Model> Replica<S> {
         self.step_repair(Some(peer), now, |repairs, view, actions| repairs.peer_down(peer, view, actions));
     }
 
-    /// Gives up a repair on a link that stays.
+    /// Ends the open repair with a peer whose link stays up. The entries that have arrived are kept for the next repair.
     pub(super) fn drop_repair(&mut self, peer: PeerId, now: Now) {
         self.step_repair(Some(peer), now, |repairs, view, actions| repairs.drop_open(peer, view, actions));
     }
