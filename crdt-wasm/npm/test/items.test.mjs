@@ -202,3 +202,17 @@ test("in random histories with undo no card lacks its title, and events and snap
     for (const doc of docs) doc.dispose();
   }
 });
+
+test("a key whose register is empty is in no snapshot, whether its item is read alone or with all others", () => {
+  const schema = { cards: t.list(t.struct({ votes: t.wholeMap(t.lwwRegister()) })) };
+  const doc = createDoc({ schema, documentId: "d" });
+  const { votes } = doc.root.cards.push();
+  votes.set("ann").set(1);
+  votes.set("bob");
+
+  const loaded = createDoc({ schema, documentId: "d" });
+  loaded.merge(doc.encode());
+  assert.deepEqual(votes.snapshot(), { ann: 1 });
+  assert.deepEqual(loaded.root.cards.snapshot(), [{ votes: { ann: 1 } }]);
+  assert.deepEqual([...loaded.root.cards.at(0).votes.keys()], ["ann", "bob"]);
+});

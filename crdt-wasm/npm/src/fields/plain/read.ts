@@ -44,8 +44,8 @@ export function define(record: Record<string, unknown>, key: string, value: unkn
   else record[key] = value;
 }
 
-/** Frozen data. The type gives the fields of structs their names. */
-export function readData(from: Reader, type?: AnyType): unknown {
+/** Frozen data. The type gives the fields of structs their names. A snapshot of a map leaves out keys whose register is empty. */
+export function readData(from: Reader, type?: AnyType, isSnapshot = false): unknown {
   const form = from.byte();
   switch (form) {
     case Form.Absent:
@@ -56,17 +56,18 @@ export function readData(from: Reader, type?: AnyType): unknown {
     case Form.Packed: {
       const items: unknown[] = [];
       items.length = from.u32();
-      for (let at = 0; at < items.length; at++) items[at] = readData(from, type?.json || type?.kind === "tree" ? type : type?.item);
+      for (let at = 0; at < items.length; at++) items[at] = readData(from, type?.json || type?.kind === "tree" ? type : type?.item, isSnapshot);
       idsOfSnapshots.set(items, form === Form.Packed ? idsOfPacked(items.length) : Array.from({ length: from.u32() }, () => readId(from)));
       // A rich text comes as its characters, and a hash.
       return type?.kind === "richText" ? items[0] : Object.freeze(items);
     }
     case Form.Map: {
-      if (type?.fields) return readStruct(from, type.fields);
+      if (type?.fields) return readStruct(from, type.fields, isSnapshot);
       const record = {};
       for (let left = from.u32(); left > 0; left--) {
         const key = String(readValue(from));
-        define(record, key, readData(from, type?.json || (type?.kind === "tree" && key !== "data") ? type : type?.item));
+        const value = readData(from, type?.json || (type?.kind === "tree" && key !== "data") ? type : type?.item, isSnapshot);
+        if (value !== undefined || !isSnapshot) define(record, key, value);
       }
       return Object.freeze(record);
     }
@@ -81,7 +82,7 @@ export function readData(from: Reader, type?: AnyType): unknown {
 /** For each struct, the types by stored name, and the names with their places among those. */
 const layouts = new WeakMap<Schema, readonly [types: AnyType[], names: (readonly [string, number])[]]>();
 
-function readStruct(from: Reader, fields: Schema): object {
+function readStruct(from: Reader, fields: Schema, isSnapshot: boolean): object {
   let layout = layouts.get(fields);
   if (!layout) {
     const stored = Object.keys(fields).sort((one, other) => byCodePoint(fields[one]?.key ?? one, fields[other]?.key ?? other));
@@ -91,7 +92,7 @@ function readStruct(from: Reader, fields: Schema): object {
   const values = layout[0].map((type) => {
     from.byte();
     from.skip(from.varint());
-    return readData(from, type);
+    return readData(from, type, isSnapshot);
   });
   const struct = {};
   for (const [name, at] of layout[1]) define(struct, name, values[at]);
@@ -137,6 +138,6 @@ export function readItems(container: Base<unknown>): unknown[] | undefined {
   const type = container.type.item as AnyType;
   if (!isFlat(type)) return undefined;
   const [from, items] = [container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle))), [] as unknown[]];
-  while (!from.done) items.push(readData(from, type));
+  while (!from.done) items.push(readData(from, type, true));
   return items;
 }
