@@ -196,7 +196,7 @@ pub struct Timing {
     /// replica without a disk does not wait. Default: 0. `crdt-relay` uses 50 ms while it is busy.
     pub batch_every: Duration,
     /// The delay before received records are acknowledged, so that one acknowledgement covers many. Default: 20 ms.
-    /// A replica that has chosen neighbours (`Replica::bound_links`) among many servers waits five times as long.
+    /// Among servers that do not all exchange edits directly, such as in a ring or a large mesh, it is five times as long.
     pub announce_after: Duration,
     /// The delay before missing records are requested. Most of them arrive by another path meanwhile. Default: 80 ms.
     /// A replica that has chosen neighbours waits two and a half times as long.

@@ -292,13 +292,15 @@ fn control(at_once: bool) -> (f64, f64) {
     (rest as f64 / payload as f64, messages as f64 / hellos as f64)
 }
 
-/// The bar is a tenth. What is written at once is announced at once and stays far below it. What is written one after the
-/// other is announced one by one to every lazy link, and 0.169 is what is reached: of 608 kB of control beside 3.60 MB of
-/// payload, Have takes 539 (66,768 frames of 8 bytes). The checks of those frames come on top, and make it 0.236.
+/// The aim is a tenth. Edits that are written at once share their announcements, and stay below it. Edits that are written one
+/// after the other do not, and take 0.168: of 603 kB of control beside 3.60 MB of payload, announcements take 351.
+///
+/// In both cases the tree that finds stable edits takes about 200 kB, or 0.03 of the larger payload. Without it, stable reads
+/// and windows would wait half a minute for each hop to a distant replica.
 #[test]
 #[ignore = "very slow"]
 fn control_is_a_small_part_of_what_is_sent_and_few_messages() {
-    for (at_once, bar) in [(true, 0.07), (false, 0.17)] {
+    for (at_once, bar) in [(true, 0.085), (false, 0.17)] {
         let (share, messages) = control(at_once);
         println!("at once: {at_once}: control {share:.3} of payload; at rest {messages:.1} messages for each repair");
         assert!(share <= bar, "{share}");

@@ -231,7 +231,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Returns whether this link leads to a member of a group in which edits take several hops.
-    fn is_sparse_at(&self, link: PeerId) -> bool {
+    pub(super) fn is_sparse_at(&self, link: PeerId) -> bool {
         // Either this replica has links that are not near, or the tree's result shows that some other member lacks a
         // near link.
         self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())

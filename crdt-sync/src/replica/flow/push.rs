@@ -12,6 +12,7 @@
 //! the edits of its two ends. A *hint link* leads to a shared message system. A *leaf* is a client whose only link
 //! leads to its server.
 
+use core::time::Duration;
 use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
@@ -25,6 +26,17 @@ use crate::types::{LinkKind, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
+    /// Returns how long an announcement on this link waits for further dots. In a sparse group the tree finds what is
+    /// stable, so announcements to members can wait longer, and each covers more edits.
+    #[cfg_attr(not(feature = "drive"), allow(unused_variables, reason = "only drivers form groups"))]
+    fn announcement_delay(&self, link: PeerId) -> Duration {
+        #[cfg(feature = "drive")]
+        if self.is_sparse_at(link) {
+            return self.config.timing.announce_after.saturating_mul(5);
+        }
+        self.config.timing.announce_after
+    }
+
     /// Pushes the records of the last batch on each near link, and plans an announcement of all its other dots.
     pub(super) fn push_outbox(&mut self, now: Now) {
         let (records, new_dots) = self.delivery.outbox.take();
@@ -37,7 +49,8 @@ impl<S: Model> Replica<S> {
         let is_leaf = self.view().is_leaf();
         for to in self.open_near_links() {
             let pushed = self.push_new(to, &records);
-            self.links.plan_announcement(&self.config, to, new_dots.difference(&pushed), is_leaf, now);
+            let delay = self.announcement_delay(to);
+            self.links.plan_announcement(&self.config, to, new_dots.difference(&pushed), is_leaf, delay, now);
         }
 
         // Announcements without a delay are sent now, which saves a timer. The small build for web pages leaves them to

@@ -7,6 +7,7 @@
 //! A *retired* replica will make no more edits. The changes to the table of these replicas are numbered, so that a peer
 //! is sent only those that it lacks. A *tab* is a replica in a browser, whose copy does not count for stability.
 
+use core::time::Duration;
 use std::collections::VecDeque;
 
 use crdt_core::{DotSet, ReplicaId};
@@ -63,9 +64,17 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// Adds dots to a peer's next announcement, and sets the timer for it. A leaf waits longer if the announcement only
-    /// acknowledges what the peer has.
-    pub(crate) fn plan_announcement(&mut self, config: &Config, to: PeerId, mut dots: DotSet, is_leaf: bool, now: Now) {
+    /// Adds dots to a peer's next announcement, and sets the timer for it to `delay`. A leaf waits longer if the
+    /// announcement only acknowledges what the peer has.
+    pub(crate) fn plan_announcement(
+        &mut self,
+        config: &Config,
+        to: PeerId,
+        mut dots: DotSet,
+        is_leaf: bool,
+        delay: Duration,
+        now: Now,
+    ) {
         let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.kind != LinkKind::Hint) else { return };
         if config.role == Role::Tab {
             // Nobody counts on what a tab has, so only those hear of it who may lack it.
@@ -75,13 +84,7 @@ impl<S: Model> Links<S> {
         peer.announce.union_with(&dots);
         if !peer.announce.is_empty() {
             let can_wait = is_leaf && dots.is_subset(&peer.acked);
-            let announce_after = config.timing.announce_after;
-            // In a large group (`near` is set), stability does not wait for the announcements to its members. So they
-            // can wait longer, and each covers more edits.
-            #[cfg(feature = "drive")]
-            let announce_after =
-                announce_after.saturating_mul(if self.near.is_some() && peer.group_member().is_some() { 5 } else { 1 });
-            let due = now.steady + if can_wait { LEAF_DELAY } else { announce_after };
+            let due = now.steady + if can_wait { LEAF_DELAY } else { delay };
             self.announce_due = Some(self.announce_due.map_or(due, |earlier| earlier.min(due)));
         }
     }
