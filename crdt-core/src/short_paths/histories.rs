@@ -12,6 +12,7 @@ use crdt_test_cases::few_or_full;
 use super::ShortPath;
 use super::data::{CONTAINERS, Schema};
 use crate::plain::{Shape, Snapshot, Type};
+use crate::state::patch::{Patch, Sweep};
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{
     Causal, Change, Counter, Delta, Document, DotStore, EditError, EditOptions, History, Json, Kind, List, LwwRegister,
@@ -183,6 +184,32 @@ fn so_do_those_of_a_struct() {
     let seeds = seeds(8);
     seeds.clone().for_each(|seed| assert_is_general::<Board>(ShortPath::Rows, &board(), seed));
     assert!(ShortPath::Rows.taken() > 10 * seeds.count() as u64, "{} edits of rows", ShortPath::Rows.taken());
+}
+
+/// An assignment in Rust has one timestamp. A page applies a patch edit by edit, and its clock ticks for each write.
+#[test]
+fn rows_take_the_rising_timestamps_of_single_writes() {
+    type Names = WholeList<LwwRegister<Value>>;
+    let shape = Names::plain_shape();
+    let data = Snapshot::from(Value::List(["Ann", "Bob", "Cem"].map(Value::from).into_iter().collect()));
+    let written = || {
+        let mut state = Causal::<Names>::new();
+        let _ = state.edit(&mut Writer::new(ReplicaId::from_u128(1)), |names| {
+            let edit = names.as_mut();
+            let patch = shape.plan(edit, &|planner, now| planner.assign(now, None, &data)).unwrap();
+            let mut stamp = Timestamp::new(1, 0);
+            let mut created = Vec::new();
+            for mut write in patch.writes {
+                Patch::apply_one(edit, &shape, (&mut write, stamp), &mut created, Sweep::Never).unwrap();
+                let place = if write.0.is_empty() { &shape } else { shape.item() };
+                stamp = stamp.after(write.1.stamps(place));
+            }
+        });
+        state.encode()
+    };
+
+    assert_eq!(written(), ShortPath::Rows.without(written));
+    assert!(ShortPath::Rows.taken() > 0);
 }
 
 /// Returns a schema with registers of both kinds, alone and in containers. Random schemas overwrite too seldom.

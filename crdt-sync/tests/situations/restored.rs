@@ -201,7 +201,8 @@ fn a_lost_opening_is_remembered_and_told_over_a_link_that_loses_frames() {
         net.pass(15_000);
         assert!(!has_lost_its_id(&net));
 
-        net.heard[1].clear();
+        // Losses are counted from here, so that the introductions arrive whatever was sent before.
+        net.heard.iter_mut().for_each(Vec::clear);
         net.loses_every = Some(loses_every);
         net.link_as(LinkKind::Datagram, 0, 1);
         net.loses_every = None;

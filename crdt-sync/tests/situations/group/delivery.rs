@@ -120,6 +120,36 @@ fn a_mesh_whose_frames_are_slow_keeps_its_links_few() {
     assert!(network.pushes.len() <= 10, "{:?}", network.pushes);
 }
 
+/// Replica 1 gets an edit by a repair with 3, while the record is still on its way from 0. Only 1 is linked to 2.
+#[test]
+fn a_record_that_a_repair_has_overtaken_is_still_forwarded() {
+    const LAG_MS: u64 = 30;
+    // Replica 3 keeps no log, so its repair brings entries, which cannot be pushed on.
+    let opened = std::cell::Cell::new(0);
+    let mut network = Network::unbounded(4, |config| {
+        if opened.replace(opened.get() + 1) == 3 {
+            config.limits.log_bytes_max = 0;
+        }
+    });
+    for (one, other) in [(0, 1), (1, 2), (0, 3)] {
+        network.link(one, other);
+    }
+    network.pass(5_000);
+    network.edit(0);
+    network.pass(5_000);
+
+    network.lag_ms.insert((0, 1), LAG_MS);
+    let dots = network.edit(0);
+    network.input(0, |replica, now| replica.flush(now));
+    network.within(5, |network| network.have([3], &dots));
+    network.link(3, 1);
+    network.within(LAG_MS / 2, |network| network.have([1], &dots));
+    assert!(!network.have([2], &dots));
+
+    // To hear of the edit and ask for it would take replica 2 several times as long.
+    network.within(LAG_MS, |network| network.have([2], &dots));
+}
+
 /// The links that a mesh releases while it forms have been the ways of many writers.
 #[test]
 fn a_busy_group_delivers_without_requests_soon_after_it_has_formed() {
