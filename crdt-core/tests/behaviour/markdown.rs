@@ -232,7 +232,8 @@ fn an_svg_is_exported_as_an_image_and_not_as_a_link() {
 fn a_mended_word_keeps_the_settings_of_its_link() {
     let link = json!({ "link": { "href": "/a", "target": "_blank" } });
     let page = |words: &str| Page::of(&json!([{ "content": [{ "text": "see " }, { "text": words, "marks": link }] }]));
-    for words in ["a green tea", "the black tea", "the green cup"] {
+    // The last one keeps no letter of the link.
+    for words in ["a green tea", "the black tea", "the green cup", "milk"] {
         let mended = page("the green tea").assigned(None, &format!("see [{words}](/a)"));
         assert_eq!(mended.blocks(), page(words).blocks());
     }

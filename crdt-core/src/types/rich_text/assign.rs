@@ -33,6 +33,9 @@ use crate::{Edit, EditError, Value};
 /// The stored version, the base and the caller's data, in this order.
 type Sides<'a, T> = [&'a [T]; 3];
 
+/// The whole stored values of marks, by the key and the partial value that the base has of them.
+type Completions<'a> = BTreeMap<(&'a str, &'a Value), BTreeSet<&'a Value>>;
+
 /// The counterparts of a token or a track of the data that is not new.
 #[derive(Clone, Copy)]
 struct Origin<T> {
@@ -285,7 +288,7 @@ impl FlowEdit<'_, '_> {
             let inlines = blocks.iter().flat_map(|block| &block.content);
             BTreeSet::from_iter(inlines.flat_map(|inline| inline.marks.keys()).map(String::as_str))
         });
-        self.write_marks(&placed, &(&shown - &known));
+        self.write_marks(&placed, &(&shown - &known), &completed_marks(&now, &base, &present));
 
         // The start of a block gets all its attributes. An embed gets those that the caller has changed, and its table.
         for Placed { at, end, next, from } in placed {
@@ -410,7 +413,7 @@ impl FlowEdit<'_, '_> {
     ///
     /// A kept letter is compared with the base. A new letter is compared with the marks that it has inherited from its
     /// neighbours, but it keeps those whose keys are `unknown`, as the caller could not have asked for them.
-    fn write_marks(&mut self, placed: &[Placed<'_>], unknown: &BTreeSet<&str>) {
+    fn write_marks(&mut self, placed: &[Placed<'_>], unknown: &BTreeSet<&str>, completions: &Completions<'_>) {
         let Some((first, last)) = placed.first().zip(placed.last()) else { return };
 
         // The inherited marks of each new token, by the position behind it.
@@ -423,7 +426,6 @@ impl FlowEdit<'_, '_> {
                 inherited.entry(*end).or_default().insert(mark.key.into(), mark.value.clone());
             }
         }
-        let completions = completed_marks(placed);
 
         // Equal changes of consecutive letters become one mark. For each key, `open` has the index of its last mark and
         // the number of the letter that would continue it.
@@ -512,12 +514,12 @@ impl FlowEdit<'_, '_> {
     }
 }
 
-/// Finds the marks that the base has without some of their fields, as Markdown has no `target` for a link. Returns the stored values
-/// by the key and the value in the base. New text with such a mark gets the stored one, or it would split that mark.
-fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), BTreeSet<&'a Value>> {
-    let mut completions = BTreeMap::<_, BTreeSet<_>>::new();
-    for token in placed {
-        let Some(Origin { stored: now, base }) = token.from else { continue };
+/// Finds the marks that the base has without some of their fields, as Markdown has no `target` for a link. New text with such a
+/// mark gets the stored one, or it would split that mark. Removed letters count too, as the caller may have replaced all of a link's.
+fn completed_marks<'a>(now: &[Token<'a>], base: &[Token<'a>], present: &Links) -> Completions<'a> {
+    let mut completions = Completions::new();
+    for (base, stored_index) in base.iter().zip(present) {
+        let Some(now) = stored_index.map(|index| &now[index]) else { continue };
         for (key, known) in &base.inline.marks {
             if let (Value::Record(base_fields), Some(stored @ Value::Record(stored_fields))) =
                 (known, now.inline.marks.get(key))
