@@ -194,8 +194,7 @@ fn rows_take_the_rising_timestamps_of_single_writes() {
     let data = Snapshot::from(Value::List(["Ann", "Bob", "Cem"].map(Value::from).into_iter().collect()));
     let written = || {
         let mut state = Causal::<Names>::new();
-        let _ = state.edit(&mut Writer::new(ReplicaId::from_u128(1)), |names| {
-            let edit = names.as_mut();
+        let _ = state.edit(&mut Writer::new(ReplicaId::from_u128(1)), |edit| {
             let patch = shape.plan(edit, &|planner, now| planner.assign(now, None, &data)).unwrap();
             let mut stamp = Timestamp::new(1, 0);
             let mut created = Vec::new();
