@@ -115,7 +115,8 @@ impl Group {
     fn spawn_writes(&self, writes: Vec<Write>, start: Instant, rate: usize, counted: usize) -> mpsc::Receiver<Watched> {
         // One queue for each node keeps its writes in order, and a slow node does not hold up the others.
         let mut queues = Vec::new();
-        for peer in self.peers.iter().cloned() {
+        for peer in &self.peers {
+            let peer = peer.clone();
             let (queue, mut waiting) = tokio::sync::mpsc::unbounded_channel();
             queues.push(queue);
             self.runtime.spawn(async move {
