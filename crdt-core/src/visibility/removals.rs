@@ -151,8 +151,8 @@ impl ConflictWatch {
                 continue;
             }
 
-            // The edit may have this item already, and still lack an inner one. Copying the state to look for that is
-            // costly, so it takes an older removal inside this root.
+            // The edit may have this item already, and still lack an inner one. Looking for that copies the whole state,
+            // so the search goes on only if an older removal has taken something inside this root.
             add_part(&mut context, &removed.held, &found);
             if !root.has_inner_items || !older.clone().any(|it| self.has_entries_below::<S>(it, &root.path)) {
                 break;

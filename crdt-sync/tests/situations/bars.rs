@@ -293,7 +293,7 @@ fn control(at_once: bool) -> (f64, f64) {
 }
 
 /// The aim is a tenth. Edits that are written at once share their announcements, and stay below it. Edits that are written one
-/// after the other do not, and take 0.168: of 603 kB of control beside 3.60 MB of payload, announcements take 351.
+/// after the other do not, and take 0.168: of 603 kB of control beside 3.60 MB of payload, announcements take 351 kB.
 ///
 /// In both cases the tree that finds stable edits takes about 200 kB, or 0.03 of the larger payload. Without it, stable reads
 /// and windows would wait half a minute for each hop to a distant replica.

@@ -296,7 +296,7 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
     while branch != ROOT && !holds_both(branch) {
         let (above, hook) = order.hook(branch);
 
-        // Only a place less than `DEEP / 2` deep is worth it. If `place` is too deep, so is the first that fits.
+        // Only a place less than `DEEP / 2` deep is worth taking. If `place` is too deep, any higher one is.
         if order.depth(above) < DEEP / 2 || (is_too_deep && found.is_none()) {
             let child = |point: Point| order.towards(above, point.branch).map(|child| *order.hook(child).1);
             let (left, right) = (child(before), after.and_then(child));

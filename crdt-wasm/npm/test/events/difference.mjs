@@ -18,7 +18,7 @@ export async function differenceOf(builds, seed, moves = ALL_MOVES) {
   const first = await transcriptOf(builds[0], seed, moves);
   const second = await transcriptOf(builds[1], seed, moves);
 
-  // The second build is a release. Where it contradicts itself and the first does not, its result was corrected since.
+  // The second build is a release. A history in which only the release has a fault cannot serve as a reference.
   if (second.faults.length > 0 && first.faults.length === 0) return undefined;
 
   for (let at = 0; at < Math.max(first.steps.length, second.steps.length); at += 1) {
