@@ -131,7 +131,8 @@ impl<S: Model> Replica<S> {
         self.view().written()
     }
 
-    /// The newest received dots in causal order: every other received edit is a cause of one of them.
+    /// The newest dots in causal order, as of the last batch: every other edit up to then is a cause of one of them.
+    /// [`newest`](Self::newest) also covers the edits that still wait for their batch.
     #[must_use]
     pub fn frontier(&self) -> &DotSet {
         self.journal.frontier()
@@ -211,6 +212,12 @@ impl<S: Model> Replica<S> {
         S: crate::model::Holds<D>,
     {
         S::as_state(self.model_state())
+    }
+
+    /// Returns whether edits have taken effect here whose batch is still to be made.
+    #[cfg(feature = "sim")]
+    pub(crate) fn has_batch_put_off(&self) -> bool {
+        self.journal.is_put_off()
     }
 
     pub(crate) fn is_sequenced(&self) -> bool {

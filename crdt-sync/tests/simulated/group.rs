@@ -41,3 +41,10 @@ fn no_schedule_breaks_a_promise_among_many_servers() {
     let plan = Plan { adjust: many_servers, ..Plan::from_environment(few_or_full(10, 30)) };
     search::<Household>(&plan).unwrap_or_else(|found| panic!("{found}"));
 }
+
+/// The last record reaches one server just before all have received the same, and waits there for the next batch.
+#[test]
+fn frontiers_are_equal_once_the_last_batch_is_made() {
+    let plan = Plan { adjust: many_servers, seed: 1_029_329_922, runs: 1, ..Plan::from_environment(1) };
+    search::<Household>(&plan).unwrap_or_else(|found| panic!("{found}"));
+}

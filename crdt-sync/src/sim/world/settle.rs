@@ -56,6 +56,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         first.is_some() && received.all(|other| other == first)
     }
 
+    /// Whether a replica has yet to store what it has just received. Its frontier moves only with that batch.
+    fn has_batch_put_off(&self) -> bool {
+        self.nodes.iter().filter_map(|node| node.replica.as_ref()).any(|replica| replica.has_batch_put_off())
+    }
+
     /// Whether all know of the same retirements. What is told of them may be lost, and the next repair brings it: until
     /// then that one has something to do, though all have received the same.
     fn agree_on_retirements(&self) -> bool {
@@ -163,7 +168,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     fn until_equal(&mut self) -> Result<(), Violation> {
         let start = self.now;
-        while !self.is_settled() || !self.agree_on_retirements() || self.oracle.has_open_clash() {
+        while !self.is_settled()
+            || self.has_batch_put_off()
+            || !self.agree_on_retirements()
+            || self.oracle.has_open_clash()
+        {
             if self.now - start > self.profile.settle_ms {
                 return Err(Check::Converges.broken(self.differences()));
             }
