@@ -42,6 +42,8 @@ const LIVE_TAG_SHIFT: u32 = 40;
 const SOURCE_TAG_SHIFT: u32 = 16;
 
 /// Shortens the id of a result or draft to its last 24 bits, so that two fit into a marker. It is never [`NO_RESULT`].
+///
+/// These bits are a hash of the content. A result that was computed again shares them with any other of that content.
 pub(super) fn tag(writer: ReplicaId) -> u64 {
     payload_of(writer) & TAG_MASK | 1
 }
@@ -114,16 +116,16 @@ impl Leftovers {
         let seen = &state.seen;
         let mut leftovers = Self::default();
 
-        // Sort the results by their tags: those that are removed, now or before; those of them whose copies are swept
-        // now; and those that users work with.
+        // Sort the results: those that stay; the tags of those that are removed, now or before; and those of these tags
+        // whose copies are swept now.
+        let mut staying = Vec::new();
         let mut gone = Vec::new();
         let mut swept_whole = Vec::new();
-        let mut in_use = Vec::new();
         for result in migration.writers(Part::Result, seen) {
             if losers.contains(&result) {
                 swept_whole.push(tag(result));
             } else if !is_removed(result, seen) {
-                in_use.push(tag(result));
+                staying.push(result);
                 continue;
             }
             gone.push(tag(result));
@@ -133,10 +135,15 @@ impl Leftovers {
         // any result. A settled marker causes no second sweep, so that a user can bring the copies back. The loop
         // appends sources to `gone`, and only its first `results_gone` tags are those of removed results.
         let results_gone = gone.len();
+        let mut sources_in_use = Vec::new();
         for marker in migration.writers(Part::Restore, seen) {
             let restored_over = payload_of(marker) >> LIVE_TAG_SHIFT;
             let source = payload_of(marker) >> SOURCE_TAG_SHIFT & TAG_MASK;
-            let is_replaced = gone[..results_gone].contains(&restored_over) || restored_over == NO_RESULT && has_result;
+
+            // If a result with this tag stays, the copies may have taken the place of its items, and be the only ones.
+            let may_stay = staying.iter().any(|result| tag(*result) == restored_over);
+            let is_gone = gone[..results_gone].contains(&restored_over) && !may_stay;
+            let is_replaced = is_gone || restored_over == NO_RESULT && has_result;
             if is_replaced {
                 gone.push(source);
                 if !is_removed(marker, seen) {
@@ -144,7 +151,7 @@ impl Leftovers {
                     leftovers.settled.insert(remover_of(marker, seen));
                 }
             } else {
-                in_use.push(source);
+                sources_in_use.push(source);
             }
         }
 
@@ -154,7 +161,8 @@ impl Leftovers {
                 // The entry must rest on a result or draft of this migration that nobody works with. It predates the
                 // removal if it is among the `earlier` dots, and the removal of that result is not.
                 let is_unused = Migration::of_writer(writer).is_some_and(|(owner, _)| owner == migration)
-                    && !in_use.contains(&tag(writer));
+                    && !staying.contains(&writer)
+                    && !sources_in_use.contains(&tag(writer));
                 let predates_removal =
                     earlier.contains(at.dots.last()) && Migration::is_result(writer) && !is_removed(writer, earlier);
 

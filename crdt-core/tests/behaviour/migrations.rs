@@ -281,6 +281,25 @@ fn a_restore_leaves_a_field_that_is_newer_than_the_version_unless_that_was_migra
     assert_eq!((office.line(), skipped), ("7;8;".into(), Vec::new()));
 }
 
+#[test]
+fn a_restore_stays_although_an_earlier_result_with_the_same_content_was_replaced() {
+    let mut version = Device::with(&[7]);
+    let mut device = version.clone();
+    device.edit(1, |note| _ = note.tags().insert(8u64));
+    device.migrate(&migrator());
+    device.edit(1, |note| _ = note.tags().insert(9u64));
+    device.migrate(&migrator());
+    device.edit(1, |note| _ = note.tags().remove(&9));
+    device.migrate(&migrator());
+    assert_eq!(device.line(), "7;8;");
+
+    version.migrate(&migrator().for_restore(device.0.seen().clone()));
+    device.0.merge(Migrator::drafts(&version.0));
+    device.edit(1, |note| _ = version.0.restore_into(note));
+    device.migrate(&migrator());
+    assert_eq!(device.line(), "7;");
+}
+
 /// Each device knows which edits of the old field it has seen, by their numbers.
 #[test]
 fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_missed() {

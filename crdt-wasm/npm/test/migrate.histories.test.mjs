@@ -185,6 +185,40 @@ test("a restore goes with the result that it was made in, whoever sees it first"
   }
 });
 
+/** Returns two devices whose results have the same content but not the same id: one was computed again. */
+async function withEqualResults(kind) {
+  const [old, store] = [withTodos("milk"), memoryStore()];
+  const { id } = await (await openVersions(old, { store })).save();
+  const upgraded = () => {
+    const doc = createDoc({ schema: { tasks: t[kind](t.struct({ title: t.text(), note: t.text() })) }, documentId: "d", initial: old.encode() });
+    migrate(doc, { name: "tasks", from: a, to: toTasks.to });
+    return doc;
+  };
+  old.list.push({ title: "tea" });
+  const office = upgraded();
+  old.list.push({ title: "pay" });
+  office.merge(old.encode());
+  return { office, laptop: upgraded(), restore: async (doc) => (await openVersions(doc, { store })).restore(id) };
+}
+
+for (const kind of ["list", "wholeList"]) {
+  test(`a restore of a ${kind} stays when another result with the same content is replaced`, async () => {
+    const { office, laptop, restore } = await withEqualResults(kind);
+    await restore(laptop);
+    meet(laptop, office);
+    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot().tasks, [{ title: "milk", note: "" }]);
+  });
+
+  test(`an edited row of a ${kind} goes with its result, although one with the same content stays`, async () => {
+    const { office, laptop } = await withEqualResults(kind);
+    office.root.tasks.at(0).note.update("a week of notes");
+    laptop.root.tasks.at(1).note.update("!");
+    const expected = office.snapshot();
+    meet(laptop, office);
+    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
+  });
+}
+
 test("an edit in a replaced result can be written again, and stays", async () => {
   const old = withTodos("milk");
   const stale = old.encode();
