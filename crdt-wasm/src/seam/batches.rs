@@ -17,7 +17,7 @@ pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
 }
 
 /// Ends a batch of edits. Bit 0 of the flags closes its record. The other bits count the overwrites that the caller has
-/// noted. If there are any, the answer ends with whether it has a [summary](crate::overwrite) of them.
+/// noted. If there are any, the answer ends with whether it has a summary of them; see `overwrite.rs`.
 #[wasm_bindgen]
 pub fn commit(doc: u32, flags: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.commit(flags & 1 != 0, flags as usize >> 1, out)))

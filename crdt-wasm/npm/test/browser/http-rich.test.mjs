@@ -16,8 +16,10 @@ test("the relay shows a rich text as a client does, unless that is far too large
   const [{ body }, session, { write }] = [doc.root, doc.session(), author(1)];
   const after = async (edit) => {
     await session.edit(edit, { within: 5_000 });
-    // The relay leaves out an empty field.
-    return (await relay.get("rich", { query: { session: await session.token() } })).data.body ?? [{ attrs: {}, content: [] }];
+    // The relay leaves out an empty field, and has no document before its first edit.
+    const { data, status } = await relay.get("rich", { query: { session: await session.token() } });
+    assert.equal(status, Object.keys(doc.inspect().seen).length === 0 ? 404 : 200);
+    return data?.body ?? [{ attrs: {}, content: [] }];
   };
   const merged = [{ content: [{ rows: [{ attrs: { height: 2 }, cells: [{ attrs: { colspan: 2 }, blocks: "a\nb" }, null, {}] }] }] }];
   for (const blocks of [...Array.from({ length: 8 }, () => blocksOf(write())), merged]) assert.deepEqual(await after(() => body.assign(blocks)), body.snapshot());
