@@ -31,7 +31,7 @@
 //! record    1 (24) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
 //! draft     2 (24) · name (40) · as a result
 //! dismissal 3 (24) · name (40) · hash of its record (64)
-//! restore   4 (24) · name (40) · end of the live result's id (24) · of the copied one's (24) · hash of the state (16)
+//! restore   4 (24) · name (40) · end of the live result's id (24) · of the copied one's (24) · hash of state and time (16)
 //! sweep     5 (24) · name (40) · hash of the entries that it removes (64)
 //! remover   hash of the removed writer and its last counter (128)
 //! ```

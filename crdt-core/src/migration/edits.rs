@@ -26,6 +26,7 @@
 use alloc::vec::Vec;
 
 use super::{Migration, Part, insert_dots_of, is_removed, payload_of, remover_of};
+use crate::collections::hash::xxh3_64;
 use crate::data::shape::ANY;
 use crate::state::query::{Basis, Bond, Detail, Hidden};
 use crate::visibility::Located;
@@ -37,7 +38,7 @@ type BondFilter<'a, S> = &'a dyn Fn(&Located<S>, ReplicaId, Bond) -> bool;
 const TAG_MASK: u64 = 0xff_ffff;
 /// Stands in a marker for the tag of the live result, if there was none.
 const NO_RESULT: u64 = 0;
-/// The positions of the two tags in a marker's payload. A hash of the state fills the bits below them.
+/// The positions of the two tags in a marker's payload. A hash fills the bits below them.
 const LIVE_TAG_SHIFT: u32 = 40;
 const SOURCE_TAG_SHIFT: u32 = 16;
 
@@ -50,10 +51,18 @@ pub(super) fn tag(writer: ReplicaId) -> u64 {
 
 /// Returns the marker of a restore that copies from `source` into a state with these seen dots and this live result.
 ///
-/// The lowest bits are a hash of `seen`, so that restores into different states have different markers.
-pub(super) fn restore_marker(migration: Migration, live: Option<ReplicaId>, source: ReplicaId, seen: &DotSet) -> Dot {
+/// The lowest bits are a hash of `seen` and of the time. Each restore needs a marker of its own, as the copies of one
+/// that arrives with a settled marker would stay.
+pub(super) fn restore_marker(
+    migration: Migration,
+    live: Option<ReplicaId>,
+    source: ReplicaId,
+    seen: &DotSet,
+    time_ms: u64,
+) -> Dot {
+    let hash = seen.digest() ^ xxh3_64(&time_ms.to_le_bytes());
     let tags = live.map_or(NO_RESULT, tag) << LIVE_TAG_SHIFT | tag(source) << SOURCE_TAG_SHIFT;
-    Dot::known(migration.id(Part::Restore, tags | seen.digest() >> (64 - SOURCE_TAG_SHIFT)), 1)
+    Dot::known(migration.id(Part::Restore, tags | hash >> (64 - SOURCE_TAG_SHIFT)), 1)
 }
 
 /// Returns the live dots among `dots` whose entries rest on a writer in a way that `filter` accepts. It looks only at
@@ -73,10 +82,15 @@ pub(super) fn edits_resting_on<S: DotStore>(state: &Causal<S>, dots: &DotSet, fi
 /// Counts the edits of users that a removal of a result would hide, displace or take back: its entries that they have
 /// removed, and their entries that rest on it. `older` are dots from before the result, which need no visit.
 pub(super) fn count_edits<S: DotStore>(state: &Causal<S>, result: ReplicaId, older: &DotSet) -> u64 {
+    let resting = edits_resting_on(state, &state.live_outside(older), &|_, writer, _| writer == result);
+    count_removed(state, result) + resting.len()
+}
+
+/// Counts the entries of a result that are no longer live.
+fn count_removed<S: DotStore>(state: &Causal<S>, result: ReplicaId) -> u64 {
     let mut written = DotSet::new();
     insert_dots_of(result, &state.seen, &mut written);
-    let removed = written.len() - state.live_within(&written).len();
-    removed + edits_resting_on(state, &state.live_outside(older), &|_, writer, _| writer == result).len()
+    written.len() - state.live_within(&written).len()
 }
 
 /// Returns the edits among `dots` that no reader sees, because they lie in a result whose removal is in `seen`.
@@ -140,9 +154,10 @@ impl Leftovers {
             let restored_over = payload_of(marker) >> LIVE_TAG_SHIFT;
             let source = payload_of(marker) >> SOURCE_TAG_SHIFT & TAG_MASK;
 
-            // If a result with this tag stays, the copies may have taken the place of its items, and be the only ones.
-            let may_stay = staying.iter().any(|result| tag(*result) == restored_over);
-            let is_gone = gone[..results_gone].contains(&restored_over) && !may_stay;
+            // A result that stays may share the tag of a removed one. If it has lost entries, the copies may have taken
+            // their place, and a sweep would leave nothing.
+            let may_be_it = |result: &ReplicaId| tag(*result) == restored_over && count_removed(state, *result) > 0;
+            let is_gone = gone[..results_gone].contains(&restored_over) && !staying.iter().any(may_be_it);
             let is_replaced = is_gone || restored_over == NO_RESULT && has_result;
             if is_replaced {
                 gone.push(source);

@@ -156,6 +156,7 @@ impl Migrator {
     }
 
     /// Sets the time, in milliseconds since 1970. Of two results that are otherwise equally good, the earlier one stays.
+    /// It also tells apart the [restores](Self::for_restore) of replicas that have seen the same.
     #[must_use]
     pub fn at(self, time_ms: u64) -> Self {
         Self { time_ms, ..self }
@@ -388,7 +389,8 @@ impl Migrator {
         if let Role::Restorer(present) = &self.role {
             // The marker lets a later run remove the restored copies, if the present result is replaced.
             let live = self.migration.live_results(present).first().copied();
-            update.seen.extend(remaining.map(|source| restore_marker(self.migration, live, source, present)));
+            let marker = |source| restore_marker(self.migration, live, source, present, self.time_ms);
+            update.seen.extend(remaining.map(marker));
 
             // With the dots of the present results, the version is not older than the migration, even if its own
             // result is empty.

@@ -209,6 +209,15 @@ for (const kind of ["list", "wholeList"]) {
     for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot().tasks, [{ title: "milk", note: "" }]);
   });
 
+  test(`a restore of a ${kind} goes with its result, although one with the same content stays`, async () => {
+    const { office, laptop, restore } = await withEqualResults(kind);
+    office.root.tasks.at(0).note.update("a week of notes, and more of them than the restore makes edits");
+    const expected = office.snapshot();
+    await restore(laptop);
+    meet(laptop, office);
+    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
+  });
+
   test(`an edited row of a ${kind} goes with its result, although one with the same content stays`, async () => {
     const { office, laptop } = await withEqualResults(kind);
     office.root.tasks.at(0).note.update("a week of notes");
@@ -218,6 +227,23 @@ for (const kind of ["list", "wholeList"]) {
     for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
   });
 }
+
+test("two restores into equal states both go with their result", async () => {
+  const [old, store] = [withTodos("milk"), memoryStore()];
+  const { id } = await (await openVersions(old, { store })).save();
+  old.list.push({ title: "tea" });
+  const laptop = open(1, old.encode());
+  const phone = open(1, laptop.encode());
+  old.list.push({ title: "pay" });
+  const office = open(1, old.encode());
+  office.list.at(0).note.update("a week of notes, and more of them than the restores make edits");
+  for (const doc of [laptop, phone]) {
+    await sleep(2);
+    await (await openVersions(doc, { store })).restore(id);
+    office.merge(doc.encode());
+    assert.deepEqual(titlesOf(office), ["milk", "tea", "pay"]);
+  }
+});
 
 test("an edit in a replaced result can be written again, and stays", async () => {
   const old = withTodos("milk");

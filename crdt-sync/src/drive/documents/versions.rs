@@ -73,8 +73,7 @@ impl<S: Schema> Versions<S> {
         let stored = self.doc.node().edit(|_| ());
         self.locally(true, move |archive| {
             stored.wait()?;
-            let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-            Ok(archive.save(&state, name.as_deref(), now_ms, Retention::default())?)
+            Ok(archive.save(&state, name.as_deref(), now_ms(), Retention::default())?)
         })
     }
 
@@ -130,7 +129,7 @@ impl<S: Schema> Versions<S> {
                 return Err(Error::new(ErrorKind::Offline, "the version has edits that have not arrived here"));
             }
             let seen = doc.node().read_causal(|state| state.seen().clone());
-            let old = doc.migrated(old, |migrator| migrator.for_restore(seen.clone()))?;
+            let old = doc.migrated(old, |migrator| migrator.for_restore(seen.clone()).at(now_ms()))?;
             doc.node().merge_migration(Migrator::drafts(&old));
             doc.edit(|root, _| old.restore_into(root)).await
         })
@@ -267,4 +266,9 @@ impl<S: Schema> fmt::Debug for Versions<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Versions").field("doc", &self.doc).field("is_at_relay", &self.is_at_relay).finish()
     }
+}
+
+/// Returns the milliseconds since 1970.
+fn now_ms() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
