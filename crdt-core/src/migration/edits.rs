@@ -51,8 +51,8 @@ pub(super) fn tag(writer: ReplicaId) -> u64 {
 
 /// Returns the marker of a restore that copies from `source` into a state with these seen dots and this live result.
 ///
-/// The lowest bits are a hash of `seen` and of the time. Each restore needs a marker of its own, as the copies of one
-/// that arrives with a settled marker would stay.
+/// The lowest bits are a hash of `seen` and of the time, so that each restore has a marker of its own. A marker causes
+/// only one sweep. If two restores shared it, the copies of the second to arrive would stay.
 pub(super) fn restore_marker(
     migration: Migration,
     live: Option<ReplicaId>,
@@ -130,8 +130,8 @@ impl Leftovers {
         let seen = &state.seen;
         let mut leftovers = Self::default();
 
-        // Sort the results: those that stay; the tags of those that are removed, now or before; and those of these tags
-        // whose copies are swept now.
+        // `staying` has the results that remain. `gone` has the tags of those that are removed, now or before.
+        // `swept_whole` has the tags of those that are removed now, whose copies are therefore swept.
         let mut staying = Vec::new();
         let mut gone = Vec::new();
         let mut swept_whole = Vec::new();
@@ -154,8 +154,9 @@ impl Leftovers {
             let restored_over = payload_of(marker) >> LIVE_TAG_SHIFT;
             let source = payload_of(marker) >> SOURCE_TAG_SHIFT & TAG_MASK;
 
-            // A result that stays may share the tag of a removed one. If it has lost entries, the copies may have taken
-            // their place, and a sweep would leave nothing.
+            // A remaining result may have the same tag as a removed one, so the marker may mean either. A restore removes
+            // the entries that it replaces. If the remaining result has lost some, the copies must not be swept: they
+            // may be all that is left.
             let may_be_it = |result: &ReplicaId| tag(*result) == restored_over && count_removed(state, *result) > 0;
             let is_gone = gone[..results_gone].contains(&restored_over) && !staying.iter().any(may_be_it);
             let is_replaced = is_gone || restored_over == NO_RESULT && has_result;

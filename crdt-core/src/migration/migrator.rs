@@ -156,7 +156,7 @@ impl Migrator {
     }
 
     /// Sets the time, in milliseconds since 1970. Of two results that are otherwise equally good, the earlier one stays.
-    /// It also tells apart the [restores](Self::for_restore) of replicas that have seen the same.
+    /// Set it for a [restore](Self::for_restore), too: the time tells apart two restores into equal states.
     #[must_use]
     pub fn at(self, time_ms: u64) -> Self {
         Self { time_ms, ..self }
