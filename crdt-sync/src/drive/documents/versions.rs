@@ -12,6 +12,7 @@ use time::format_description::well_known::Rfc3339;
 use super::{Doc, Documents, Promise, Schema};
 use crate::drive::core::later::Later;
 use crate::drive::node::error::Error;
+use crate::platform::time::now_ms;
 use crate::stores::log::Catalog as _;
 use crate::types::{ErrorKind, NodeError, ScopeId};
 
@@ -266,9 +267,4 @@ impl<S: Schema> fmt::Debug for Versions<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Versions").field("doc", &self.doc).field("is_at_relay", &self.is_at_relay).finish()
     }
-}
-
-/// Returns the milliseconds since 1970.
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }

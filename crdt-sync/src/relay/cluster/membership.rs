@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 
 use crdt_core::ReplicaId;
 use serde::{Deserialize, Serialize};
 
+use crate::platform::time::now_ms;
 use crate::relay::config::{RelayConfig, RelayConfigError};
 use crate::relay::storage::Stored;
 use crate::relay::storage::catalog::{Catalog, set_membership, while_stopped};
@@ -105,7 +105,7 @@ impl RelayConfig {
         }
 
         let take_seat = || {
-            let seated = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
+            let seated = now_ms();
             Membership::default().write(&self.data)?;
             write_file(&self.data, SEAT, &seated)?;
             Ok(write_file(&self.data, ID, &old)?)

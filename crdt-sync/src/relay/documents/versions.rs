@@ -9,8 +9,6 @@
 mod erasure;
 pub(crate) mod history;
 
-use std::time::UNIX_EPOCH;
-
 use crdt_core::codec::DecodeLimits;
 use crdt_core::{Archive, Causal, Document};
 
@@ -104,8 +102,4 @@ fn load(store: &dyn Backend, document: ScopeId) -> Result<Option<Saved>, Trouble
         StorageFault::Damaged(_) | StorageFault::Foreign(_) => Trouble::Unreadable(fault),
         _ => fault.into(),
     })
-}
-
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }

@@ -20,6 +20,7 @@ use rusqlite::{Connection, Row, ToSql};
 
 use super::file::{self, broken, fault};
 use super::rows::{self, Head, State};
+use crate::platform::time::now_ms;
 use crate::stores::log::content::{PIECE_BYTES, Replay};
 use crate::stores::log::entry::Entry;
 use crate::stores::log::{Each, Stored, Trust, damaged};
@@ -310,10 +311,6 @@ impl Tables<'_> {
             verdict => Err(broken(verdict)),
         })
     }
-}
-
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
 const JOURNALED: &str = "SELECT bytes FROM journal WHERE place = ?";

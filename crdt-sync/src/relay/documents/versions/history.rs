@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 use crdt_core::{Document, Retention};
 use tokio::sync::Mutex;
 
-use super::{Saved, State, Trouble, Versions, load, now_ms, own_limits};
+use super::{Saved, State, Trouble, Versions, load, own_limits};
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
+use crate::platform::time::now_ms;
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::relay::documents::RelayNode;
