@@ -1,4 +1,7 @@
-//! Counts the instructions of a closure, with callgrind. Whatever the code does is counted, and the load of the machine is not.
+//! Counts the instructions of a closure, with callgrind. The load of the machine has no effect on a count.
+//!
+//! Whatever the code does is counted, except that a full hash table moves to a larger one. All earlier inserts share
+//! that cost, and it is chance whether it falls into the few calls that are counted.
 
 use std::process::{self, Command, Stdio};
 use std::{env, fs, thread};
@@ -15,7 +18,7 @@ pub(crate) fn is_counted_here() -> bool {
     let files = format!("{}/callgrind-{}-{test}", env::temp_dir().display(), process::id());
     let run = Command::new("valgrind")
         .args(["--quiet", "--tool=callgrind", "--instr-atstart=no", "--collect-atstart=no", "--dump-line=no"])
-        .args(["--toggle-collect=*counted_call", "--dump-after=*counted_call"])
+        .args(["--toggle-collect=*counted_call", "--dump-after=*counted_call", "--compress-strings=no"])
         .arg(format!("--callgrind-out-file={files}"))
         .arg(env::current_exe().unwrap())
         .args([&test, "--exact", "--include-ignored", "--nocapture"])
@@ -51,9 +54,24 @@ impl Meter {
         let file = format!("{}.{}", env::var(FILES).unwrap(), self.calls);
         let counts = fs::read(&file).expect("callgrind wrote its counts");
         fs::remove_file(file).unwrap();
-        let total = counts.trim_ascii_end().rsplit(|byte| *byte == b' ').next().unwrap();
-        String::from_utf8_lossy(total).parse().ok().filter(|total| *total > 0).expect("the counts end with their sum")
+
+        let counts = String::from_utf8_lossy(&counts);
+        let total = last_number(&counts).filter(|total| *total > 0).expect("the counts end with their sum");
+        total - growth_of_tables(&counts)
     }
+}
+
+/// Returns the instructions that hashbrown took to grow tables. Callgrind writes three lines for the calls of a
+/// function from one place: its name, their number, and their instructions.
+fn growth_of_tables(counts: &str) -> u64 {
+    let lines = Vec::from_iter(counts.lines());
+    let is_growth = |name: &str| name.starts_with("cfn=hashbrown::") && name.ends_with("::reserve_rehash");
+    let calls = lines.windows(3).filter(|call| is_growth(call[0]));
+    calls.map(|call| last_number(call[2]).expect("a call ends with its instructions")).sum()
+}
+
+fn last_number(text: &str) -> Option<u64> {
+    text.split_ascii_whitespace().next_back()?.parse().ok()
 }
 
 #[inline(never)]
