@@ -31,6 +31,20 @@ export function pathsIn(json) {
   return [...entries].flatMap(([name, part]) => [[name], ...pathsIn(part).map((path) => [name, ...path])]);
 }
 
+/** Whether a map in a snapshot of this shape has a key without a value. Only the field of a struct may be `undefined`. */
+export function hasEmptyKey({ kind, item, fields }, data) {
+  if (!isContainer(data)) return false;
+  if (fields) return Object.entries(fields).some(([name, field]) => hasEmptyKey(field, data[name]));
+  if (!item) return false;
+
+  const parts = isMap(data) ? [...data.values()] : Object.values(data);
+  if (kind === "tree") {
+    const isInNode = (node) => hasEmptyKey(item, node.data) || node.children.some(isInNode);
+    return parts.flat().some(isInNode);
+  }
+  return parts.some((part) => (part === undefined && !Array.isArray(data)) || hasEmptyKey(item, part));
+}
+
 /** The paths of the outermost objects in `is` that are also in the snapshot `was`, at the same key or in the same array. */
 export function keptIn(was, is, path = [], kept = []) {
   // Unlike 2fc81441, a block of a rich text keeps the object of its attributes over a keystroke.

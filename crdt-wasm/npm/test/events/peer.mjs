@@ -1,5 +1,5 @@
 // One document of a history, with those who listen to it and read it.
-import { keptIn } from "./data.mjs";
+import { hasEmptyKey, keptIn } from "./data.mjs";
 import { isText } from "./shapes.mjs";
 import { hashOf, sorted, spellData } from "./transcript.mjs";
 
@@ -163,6 +163,7 @@ export class Peer {
     if (!isRead) this.#mirror.merge(this.doc.deltaSince(this.#mirror.version()));
 
     const snapshot = (isRead ? this.doc : this.#mirror).snapshot();
+    if (hasEmptyKey(this.root.shape, snapshot)) transcript.fault("a snapshot has a key whose register is empty");
     this.#noteChangedFields(snapshot);
     if (isRead) {
       transcript.note("values", "kept", keptIn(this.#lastSnapshot, snapshot));
