@@ -47,7 +47,7 @@ pub(crate) fn demo(arguments: &[String]) -> Outcome {
 }
 
 fn serve(host: &str) -> Outcome {
-    println!("Building the workspace and its server. The first time, this takes about 7 minutes on two slow cores.");
+    println!("Building the workspace and its server. The first time, this takes about 8 minutes of processor time.");
     std::thread::scope(|scope| {
         let server = scope.spawn(|| run::run(&mut cargo_build("workspace-server", "workspace-server")));
         wasm::build_default_entry(true)?;
@@ -129,15 +129,15 @@ fn check() -> Outcome {
 }
 
 fn nats() -> Outcome {
-    println!("Building the scene. The first time, this takes about 6 minutes on two slow cores.");
+    println!("Building the scene. The first time, this takes at least 5 minutes of processor time.");
     let mut command = run::cargo(["run", "--locked", "--package", "crdt-examples", "--features", "nats"]);
     run::run(command.args(["--bin", "market", "--", "nats"]))
 }
 
 fn replicas(options: &[&str]) -> Outcome {
-    println!("Building the replicas. The first time, this takes about 6 minutes on two slow cores.");
+    println!("Building the replicas. The first time, this takes about 5 minutes of processor time.");
     let example = ["--package", "crdt-examples", "--bin", "demo", "--"];
-    // Optimised it takes two minutes to build, for two seconds of work.
+    // An optimised build would take minutes longer, to save two seconds of work.
     let mut command = run::cargo(["run", "--locked"]);
     run::run(command.args(example).args(options))
 }

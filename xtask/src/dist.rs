@@ -47,7 +47,7 @@ fn build() -> Outcome {
     for file in crates()? {
         copy_into(&file, &folder())?;
     }
-    println!("The crates are packed. Building the optimised relay takes about 13 minutes on two slow cores.");
+    println!("The crates are packed. Building the optimised relay takes about 17 minutes of processor time.");
     println!("If you need only the npm package, press Ctrl-C. `cargo xtask dist npm` builds nothing else.");
     let mut relay = run::cargo(["build", "--locked", "--profile=relay", "-p", "crdt-sync", "--bin=crdt-relay"]);
     run::run(relay.args(["--features=relay,engine-nats", "--target-dir"]).arg(run::target_dir()))?;

@@ -46,7 +46,7 @@ fn build_programs() -> Command {
 
 pub(crate) fn tests_step() -> Step {
     Step::new(TESTS, 480, || {
-        println!("This compiles all tests. In a fresh clone, it takes about 20 minutes on two slow cores.");
+        println!("This compiles all tests. In a fresh clone, it takes about 23 minutes of processor time.");
         passed(run::run(&mut build_tests()))
     })
 }

@@ -12,7 +12,7 @@ pub(crate) fn service(arguments: &[String]) -> Outcome {
         }
         _ => return Err(Failure::new(format!("service takes only --nodes with 5 to 200, but got {arguments:?}"))),
     };
-    println!("Building the service. The first time, this takes about 2 minutes on two slow cores.");
+    println!("Building the service. The first time, this takes about 2 minutes of processor time.");
     run::run(&mut run::cargo(["build", "--locked", "--package", "service"]))?;
     run::run(Command::new(run::target_dir().join("debug/launch")).arg(run::target_dir().join("service")).arg(count))
 }

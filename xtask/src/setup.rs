@@ -100,7 +100,7 @@ pub(crate) fn tool(tool: &tools::Tool) -> Outcome {
         extend_paths();
     }
     if !runs() {
-        println!("Compiling {}, once. It takes about five minutes on two cores.", tool.package);
+        println!("Compiling {}, once. That takes some minutes.", tool.package);
         tool.path().map_err(|_| Failure::new(tool.missing()))?;
         extend_paths();
     }

@@ -43,7 +43,7 @@ impl Tree {
         command.args(BTreeSet::from_iter(faults.iter().map(|fault| selection(&fault.test))));
         // Two copies of a tree must not share a build folder.
         command.env("CARGO_TARGET_DIR", folder("target")).current_dir(&tree);
-        println!("This compiles all faults at once. For the whole list, it takes about 20 minutes on two slow cores.");
+        println!("This compiles all faults at once. A run of the whole list takes about 25 minutes of processor time.");
         run::run(&mut command)?;
         Ok(Self { artifacts: Artifacts::of(&mut command)? })
     }
