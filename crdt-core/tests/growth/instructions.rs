@@ -1,7 +1,7 @@
 //! Counts the instructions of a closure, with callgrind. The load of the machine has no effect on a count.
 //!
-//! Whatever the code does is counted, except that a full hash table moves to a larger one. All earlier inserts share
-//! that cost, and it is chance whether it falls into the few calls that are counted.
+//! Everything is counted except the resizing of hash tables. That cost is amortised over all earlier inserts, and it
+//! would fall into the few counted calls only by chance.
 
 use std::process::{self, Command, Stdio};
 use std::{env, fs, thread};
