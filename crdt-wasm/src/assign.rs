@@ -333,8 +333,8 @@ impl Doc {
     fn write_json(&mut self, (mut path, op): Write, steps: usize, stamp: Timestamp) -> Result<bool, Code> {
         // Split the path: `path` leads to the field, and the write keeps the steps inside it.
         let write = (path.split_off(steps), op);
-        let handle = self.handle_at(&path)?;
-        let field = self.view(handle)?;
+        let way = self.handles.way_to(&self.shape, &path)?;
+        let field = self.view_at(&path)?;
         let shape = Shape::new(field.shape.of);
 
         // Only before the edit can it be seen whether a removal finds a value.
@@ -344,7 +344,7 @@ impl Doc {
         // The edit stores the step to what it wrote in `last_step`, such as the id of a new item.
         let writing = Writing::new(&shape, &write, stamp, Sweep::Nested);
         let last_step = Default::default();
-        self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &last_step)))?;
+        self.transact(None, &mut |root, _| apply(root, &Vec::from_iter(&way), &Op::Json(writing, &last_step)))?;
 
         // `outline` is `None` if nobody wants a report.
         if self.outline.is_some() {

@@ -4,6 +4,7 @@
 //! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it. A list or map is
 //! *whole* if each of its items is removed as a whole, with all edits inside.
 
+use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::small::BTreeMap;
 use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
 
@@ -13,6 +14,9 @@ use crate::table::NEVER;
 
 /// The root of a document.
 pub(crate) const ROOT: u32 = 0;
+
+/// The parent of a handle that has no number itself. It names no place.
+const UNNUMBERED: u32 = u32::MAX;
 
 /// How deep containers may lie in each other.
 const DEPTH_MAX: usize = 32;
@@ -78,6 +82,19 @@ pub(crate) struct Handle {
     below_map: bool,
 }
 
+impl Handle {
+    /// Builds the handle of a child, given the number of this one. Refuses a child that lies too deep, or that cannot
+    /// be removed but would stand below a key or an item.
+    fn child(&self, number: u32, name: Name, kind: Kind, is_whole: bool) -> Result<Self, Code> {
+        let below_map = self.below_map || matches!(self.kind, Kind::OrMap | Kind::List | Kind::Tree);
+        let depth = self.depth + 1;
+        if below_map && !kind.is_removable() && kind != Kind::Record || depth > DEPTH_MAX {
+            return Err(Code::Schema);
+        }
+        Ok(Self { parent: number, name, kind, is_whole, in_whole: self.is_whole, depth, below_map })
+    }
+}
+
 /// Converts a chain of handles into the path of its last one.
 pub(crate) fn path_of(way: &[&Handle]) -> Path {
     way.iter().map(|handle| handle.name.step()).collect()
@@ -118,7 +135,7 @@ impl Handles {
 
     /// A number for a child that is good until the next one is asked for that is not below it.
     pub(crate) fn pass(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
-        let handle = self.child(parent, name, kind, is_whole)?;
+        let handle = self.get(parent)?.child(parent, name, kind, is_whole)?;
         self.passing.truncate(parent.checked_sub(NEVER).map_or(0, |at| at as usize + 1));
         self.passing.push(handle);
         // No deeper than `DEPTH_MAX`.
@@ -127,7 +144,7 @@ impl Handles {
 
     /// The lasting handle of a child.
     pub(crate) fn open(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
-        let handle = self.child(parent, name, kind, is_whole)?;
+        let handle = self.get(parent)?.child(parent, name, kind, is_whole)?;
         let key = (parent, handle.name.to_bytes(), kind);
         if let Some(number) = self.index.get(&key) {
             return Ok(*number);
@@ -138,16 +155,24 @@ impl Handles {
         Ok(number)
     }
 
-    /// Builds the handle of a child. Refuses one that lies too deep, or that cannot be removed but would stand below a
-    /// key or an item.
-    fn child(&self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<Handle, Code> {
-        let above = self.get(parent)?;
-        let below_map = above.below_map || matches!(above.kind, Kind::OrMap | Kind::List | Kind::Tree);
-        let depth = above.depth + 1;
-        if below_map && !kind.is_removable() && kind != Kind::Record || depth > DEPTH_MAX {
-            return Err(Code::Schema);
+    /// Returns the way of a path from the root, with the kinds that the schema gives its steps.
+    ///
+    /// Its handles get no numbers. So the passing handle that JavaScript has given to the running call keeps its place.
+    pub(crate) fn way_to(&self, mut shape: &Shape, path: &[Step]) -> Result<Vec<Handle>, Code> {
+        let root = self.get(ROOT)?;
+        let mut way = Vec::new();
+        for step in path {
+            shape = shape.below(step).ok_or(Code::Schema)?;
+            let name = match step {
+                Step::Field(name) => Name::Field(name.clone()),
+                Step::Item { id, .. } => Name::Item(*id),
+                step => Name::Key(step.clone().into_value()),
+            };
+            let kind = shape.kind().ok_or(Code::Schema)?;
+            let is_whole = matches!(shape.of, Type::WholeList | Type::WholeMap);
+            way.push(way.last().unwrap_or(root).child(UNNUMBERED, name, kind, is_whole)?);
         }
-        Ok(Handle { parent, name, kind, is_whole, in_whole: above.is_whole, depth, below_map })
+        Ok(way)
     }
 
     /// The way from the root, without the root.

@@ -300,8 +300,11 @@ fn with_view(doc: u32, handle: u32, answer: &mut Answer<'_>) -> Vec<u8> {
 
 impl Doc {
     pub(crate) fn view(&self, handle: u32) -> Result<View<'_>, Code> {
+        self.view_at(&self.handles.path(handle)?)
+    }
+
+    pub(crate) fn view_at(&self, path: &[Step]) -> Result<View<'_>, Code> {
         let root = View::new(&self.shape, Stored::Record(self.data()));
-        let path = self.handles.path(handle)?;
         path.iter().try_fold(root, |at, step| at.below(step).or_else(|| at.empty_below(step))).ok_or(Code::Schema)
     }
 }

@@ -261,3 +261,36 @@ test("update replaces only the words that differ", () => {
   assert.ok(doc.edit(() => doc.root.body.update(words.join(" "))).dots.length <= 330);
   assert.equal(doc.root.body.toString(), words.join(" "));
 });
+
+/** The containers that may lie around a field. Each makes its type, and returns the field inside it. */
+const CONTAINERS = {
+  struct: { around: (inner) => t.struct({ inner }), enter: (struct) => struct.inner },
+  map: { around: (inner) => t.map(inner), enter: (map) => map.get("key") },
+  wholeMap: { around: (inner) => t.wholeMap(inner), enter: (map) => (map.set("key"), map.get("key")) },
+  wholeList: { around: (inner) => t.wholeList(inner), enter: (list) => list.push() },
+};
+
+test("an assign writes each field to its own place, wherever JSON and rich texts alternate", () => {
+  const names = Object.keys(CONTAINERS);
+  const nestings = names.flatMap((outer) => [[outer], ...names.map((inner) => [outer, inner])]);
+  const note = t.struct({ before: t.wholeJson(), body: t.richText(), later: t.wholeJson() });
+  const blocks = (text) => [{ attrs: {}, content: text ? [{ text, marks: {} }] : [] }];
+
+  // An empty rich text needs no write, so the writes on both sides of it are made in one call.
+  for (const text of ["", "Hello"]) {
+    for (const nesting of nestings) {
+      const containers = nesting.map((name) => CONTAINERS[name]);
+      const top = containers.reduceRight((inner, { around }) => around(inner), t.map(note));
+      const doc = createDoc({ schema: { top }, documentId: "d" });
+      const notes = containers.reduce((field, { enter }) => enter(field), doc.root.top);
+      notes.assign({ old: { before: { n: 0 } } });
+
+      const data = {
+        old: { before: { n: 1 }, body: blocks(""), later: {} },
+        young: { before: { n: 2 }, body: blocks(text), later: { n: 3 } },
+      };
+      notes.assign(data);
+      assert.deepEqual(notes.snapshot(), data, `${nesting.join(" > ")}, ${JSON.stringify(text)}`);
+    }
+  }
+});
