@@ -32,7 +32,7 @@ before(async () => {
   }
 });
 
-test("every error has a code, no snapshot has a key without a value, and in the end all documents show what a new one shows", () => assert.deepEqual(faults.slice(0, 3), []));
+test("every error has a code, no assign stops halfway, no snapshot has a key without a value, and in the end all documents show what a new one shows", () => assert.deepEqual(faults.slice(0, 3), []));
 
 for (const [nth, channel] of CHANNELS.entries()) {
   test(`the ${channel} are those that were recorded`, () => {

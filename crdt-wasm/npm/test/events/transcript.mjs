@@ -25,6 +25,12 @@ const REWORDED = [
 
 const asRecorded = (message) => REWORDED.reduce((text, [present, recorded]) => text.replace(present, recorded), message);
 
+/**
+ * What the wasm says when it refuses a write. An `assign` checks its data before it writes, with messages of its own. So one of these
+ * means that it has stopped halfway.
+ */
+const REFUSED_WRITE = /field type not allowed here$|a number is negative, too large, or not an integer$/;
+
 export const hashOf = (data) => createHash("sha256").update(data).digest("hex").slice(0, 8);
 
 /** The short hash of each channel. */
@@ -112,7 +118,8 @@ export class Transcript {
       else this.note("values", nth, method, method === "insertTable" ? result.rows : result);
       return result;
     } catch (error) {
-      if (!error.code || error.code === "POISONED") this.fault(error.stack);
+      const hasStoppedHalfway = method === "assign" && REFUSED_WRITE.test(error.message);
+      if (!error.code || error.code === "POISONED" || hasStoppedHalfway) this.fault(error.stack);
       this.count(`error ${error.code}`);
       this.note("values", nth, method, { error: error.name, code: error.code });
       this.step.messages.push(JSON.stringify([nth, method, asRecorded(error.message)]));
