@@ -58,7 +58,11 @@ export class Story {
   }
 
   async enter() {
-    if (this.#shows("\n")) await this.#replaces(partsOf(this.#now), "\n", () => this.#desk.press("Enter"));
+    const [front, selected, back] = partsOf(this.#now);
+    // TipTap's own command does nothing if whole lines are selected, from the start of one to the start of another.
+    const isWholeLines = (front === "" || front.endsWith("\n")) && selected.endsWith("\n");
+    if (isWholeLines && this.#name === "tiptap") return;
+    if (this.#shows("\n")) await this.#replaces([front, selected, back], "\n", () => this.#desk.press("Enter"));
   }
 
   async paste() {
