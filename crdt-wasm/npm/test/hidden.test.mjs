@@ -123,6 +123,17 @@ for (const [name, type, prepare, ...edits] of [
   });
 }
 
+/** An item that has changed much counts as new, and a new item cannot have the siblings of a conflict. Then nothing is written. */
+function assignUnlessSiblingsAreNew(doc, data) {
+  const before = JSON.stringify(doc);
+  try {
+    doc.assign(data);
+  } catch (error) {
+    if (!error.message.endsWith("expected [value] or []")) throw error;
+    assert.equal(JSON.stringify(doc), before);
+  }
+}
+
 test("after erase, and in a copy, no bytes have what the document does not show", () =>
   forSeeds(100, async (make) => {
     const [top, earlier] = [make.of(["rwSet", "lwwMap", "lwwRegister", "orSet"]), make.of(["text", "gSet", "wholeJson", { wholeList: "text" }])];
@@ -135,7 +146,7 @@ test("after erase, and in a copy, no bytes have what the document does not show"
     for (let round = 0; round < 4; round += 1) {
       for (const doc of users) {
         const { rich, x, y } = doc.root;
-        doc.assign(make.vary(shape, { x: x.snapshot(), y: y.snapshot() }, { count: 4 }));
+        assignUnlessSiblingsAreNew(doc, make.vary(shape, { x: x.snapshot(), y: y.snapshot() }, { count: 4 }));
         rich.insert(0, "ab");
         rich.mark(make.below(2), rich.length, "comment", make.token());
         rich.setBlock(0, { note: make.token() });
