@@ -152,7 +152,17 @@ class Person {
   }
 }
 
-/** Returns all that the two people have heard and read, and all bytes. It takes over the clocks and the chance of the process. */
+/**
+ * Stands in for `WeakRef`, and never lets go. The keys of a map come in one change only while one object stands for that map, so the
+ * garbage collector would decide how two plays group them.
+ */
+class StrongRef {
+  constructor(target) {
+    this.deref = () => target;
+  }
+}
+
+/** Returns all that the two people have heard and read, and all bytes. It takes over the clocks, the chance and the weak references of the process. */
 export async function play(api, seed) {
   const dice = new Dice().reset(seed);
   const hidden = new Dice().reset(seed + 1);
@@ -161,6 +171,7 @@ export async function play(api, seed) {
   Math.random = () => 0.25;
   Date.now = () => 1.8e12 + clock;
   performance.now = () => clock;
+  globalThis.WeakRef = StrongRef;
 
   const fields = { one: shapeOf(dice, dice.below(4), true), two: shapeOf(dice, dice.between(1, 3), true) };
   const shape = { kind: "struct", options: {}, fields };
