@@ -123,7 +123,10 @@ for (const [name, type, prepare, ...edits] of [
   });
 }
 
-/** An item that has changed much counts as new, and a new item cannot have the siblings of a conflict. Then nothing is written. */
+/**
+ * Assigns the data, and accepts one refusal: an item that matches no old one is new, and its `mvRegister` cannot have several
+ * concurrent values. The document must then be unchanged.
+ */
 function assignUnlessSiblingsAreNew(doc, data) {
   const before = JSON.stringify(doc);
   try {
