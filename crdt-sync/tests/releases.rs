@@ -20,5 +20,6 @@ mod releases {
     mod samples;
     mod service;
     mod stores;
+    mod touches;
     mod whole;
 }

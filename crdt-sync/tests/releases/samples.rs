@@ -36,6 +36,12 @@ impl Samples {
         releases().skip(4).map(Self::of)
     }
 
+    /// The releases with samples of touches.
+    pub(super) fn since_sixth() -> impl Iterator<Item = Self> {
+        assert!(releases().count() >= 6);
+        releases().skip(5).map(Self::of)
+    }
+
     /// The release without checks in its frames, and without texts, lists, voters, feeds, engines and sequencers.
     pub(super) fn first() -> Self {
         Self::of(FIRST)

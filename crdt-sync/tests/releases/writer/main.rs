@@ -15,6 +15,7 @@ mod notebook;
 mod packed;
 mod replicas;
 mod service;
+mod touches;
 mod whole;
 
 use std::fs;
@@ -33,6 +34,7 @@ async fn main() {
     notebook::write();
     whole::write();
     service::write();
+    touches::write();
     migrations::write();
     migrations::write_with_missed_edits();
     packed::write();
