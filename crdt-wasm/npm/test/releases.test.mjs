@@ -10,13 +10,16 @@ import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore, splitRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
+import * as textbook from "crdt-wasm/textbook";
 import { authorsOf, openVersions } from "crdt-wasm/versions";
 
 import { make, until } from "./help.mjs";
+import { readDefaults, WRITER } from "./releases/defaults.mjs";
 import { bytesOf, fixture, packedFixtures, placeFiles, RELEASES, writeFiles } from "./releases/fixtures.mjs";
 import { readLibrary } from "./releases/library.mjs";
 import { openNew, runMigration } from "./releases/migration.mjs";
 import { dataOf, documentId, editAll, FIELDS, schemaOf } from "./releases/sample.mjs";
+import { EDITS } from "./releases/textbook.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -129,8 +132,37 @@ for (const release of RELEASES.slice(3)) {
   });
 }
 
-test("the next release will write every type of field", () => {
+// Earlier releases store no defaults, and have no entry `textbook`.
+for (const release of RELEASES.slice(RELEASES.indexOf("90405b1"))) {
+  for (const [writer, { bytes, data, node }] of Object.entries(fixture(release, "defaults"))) {
+    test(`a rich text from the ${writer} of ${release} shows its writer's defaults, whatever the reader's are`, () => {
+      const { attrs, content: [text, mention] } = data.body.find(({ content }) => content[0].text === "tea");
+      for (const holder of [attrs, text.marks.link, mention.embed]) assert.deepEqual(holder.$defaults, { note: null });
+
+      for (const reader of [WRITER, { note: "draft", author: "Bob" }]) {
+        // Blocks do not hold the attributes of the top node.
+        const top = writer === "blocksOf" ? reader : node.attrs;
+        assert.deepEqual(readDefaults(bytesOf(bytes), reader), { data, node: { ...node, attrs: top } });
+      }
+    });
+  }
+
+  for (const [name, { deltas, states, whole, data }] of Object.entries(fixture(release, "textbook"))) {
+    test(`the states and deltas of a textbook ${name} of ${release} merge, in either order`, () => {
+      assert.deepEqual(dataOf(textbook[name].decode(bytesOf(whole))), data);
+      for (const messages of [states, states.toReversed(), deltas, deltas.toReversed()]) {
+        const replica = new textbook[name]();
+        for (const message of messages) replica.merge(bytesOf(message));
+        assert.deepEqual(dataOf(replica), data);
+        assert.equal(replica.merge(bytesOf(whole)), false, "the whole state has nothing more");
+      }
+    });
+  }
+}
+
+test("the next release will write every type of field, and every class of the textbook", () => {
   assert.deepEqual(Object.keys(FIELDS).sort(), Object.keys(t).sort());
+  assert.deepEqual(Object.keys(EDITS).sort(), Object.keys(textbook).filter((name) => name !== "CrdtError"));
 });
 
 test("a delta with a flipped bit does not pass for one without a check", async () => {

@@ -1,16 +1,16 @@
 // `node record.mjs CHECKOUT RELEASE` lets the built package of a checkout write the fixtures of a release.
-import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { registerHooks } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 
 import { startVoters } from "../browser/relay.mjs";
 import { startBrowser, startSite } from "../browser/site.mjs";
 import { until } from "../wait.mjs";
-import { apiOf, breaks, reportOf } from "./api.mjs";
 import { loadCheckout } from "./checkout.mjs";
-import { linesOf, PROGRAMS, read } from "./fixtures.mjs";
+import { PROGRAMS } from "./fixtures.mjs";
 import { fillLibrary, readLibrary } from "./library.mjs";
 import { openNew, openOld, runMigration } from "./migration.mjs";
 import { filesOf, recordRelay } from "./relay.mjs";
@@ -24,16 +24,17 @@ if (existsSync(target)) {
 }
 const crdt = await loadCheckout(checkout);
 
-// The API of this release replaces the list, so it has to keep all that earlier releases have offered.
-const api = apiOf(crdt.folder);
-assert.deepEqual(breaks(read("api.txt"), api), linesOf(read("differences.txt")).sort());
+// The modules that load from here on get the package of the checkout, and the ProseMirror of its lock file.
+const parentURL = pathToFileURL(join(crdt.folder, "package.json")).href;
+registerHooks({ resolve: (name, context, next) => next(name, /^(crdt-wasm|prosemirror-)/.test(name) ? { ...context, parentURL } : context) });
+const { writeDefaults } = await import("./defaults.mjs");
+const { writeTextbook } = await import("./textbook.mjs");
 
 const options = { schema: schemaOf(crdt.t), documentId };
-const base64 = (bytes) => Buffer.from(bytes).toString("base64");
+const base64 = (bytes) => bytes.toBase64();
 
-/** A document with a commit, if the release has commits. */
+/** A document with a commit. */
 async function committed() {
-  if (!crdt.t.red) return crdt.createDoc(options).encode();
   const { relays, voters } = await startVoters(crdt.relay);
   const doc = crdt.createDoc({ ...options, voters });
   try {
@@ -54,13 +55,13 @@ async function recordBytes(initial) {
   editAll(doc, 0);
   const [half, version] = [doc.encode(), doc.version()];
   editAll(doc, 1);
-  const session = doc.session?.();
-  await session?.read("eventual", { within: 30_000 }, doc.snapshot);
+  const session = doc.session();
+  await session.read("eventual", { within: 30_000 }, doc.snapshot);
   crdt.connect(doc, { ordered: true, server: true, send: (frame) => greeting.push(base64(frame)), open: () => () => {} });
   await until(() => greeting.length > 0 && deltas.length >= 2);
   const bytes = { initial, half, version, since: doc.deltaSince(version), whole: doc.encode() };
-  const anchor = doc.root.text && { at: 3, bytes: base64(doc.root.text.anchor(3, "after")) };
-  const recorded = { data: dataOf(doc), deltas: [...deltas], greeting: [...greeting], token: await session?.token(), anchor };
+  const anchor = { at: 3, bytes: base64(doc.root.text.anchor(3, "after")) };
+  const recorded = { data: dataOf(doc), deltas: [...deltas], greeting: [...greeting], token: await session.token(), anchor };
   doc.dispose();
   return { ...recorded, ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, base64(value)])) };
 }
@@ -148,6 +149,8 @@ const whole = Buffer.from(bytes.whole, "base64");
 save("bytes", bytes);
 save("packed", await recordPacked());
 save("migration", recordMigration());
+save("defaults", await writeDefaults());
+save("textbook", writeTextbook());
 save("rows", await recordRows(whole));
 save("files", await fill(crdt, crdt.fileStore(join(folder, "files")), whole));
 save("indexeddb", await recordDatabase(whole));
@@ -156,7 +159,3 @@ pack("library", { files: await recordLibraryInFiles(), indexedDb: await recordLi
 pack("relay", await recordRelay(crdt));
 cpSync(folder, target, { recursive: true });
 rmSync(folder, { recursive: true });
-
-const [heading] = read("differences.txt").split("\n");
-writeFileSync(join(import.meta.dirname, "api.txt"), reportOf(api));
-writeFileSync(join(import.meta.dirname, "differences.txt"), `${heading}\n`);

@@ -3,7 +3,7 @@ import { until } from "../wait.mjs";
 
 export const documentId = "sample";
 
-const VALUES = [null, true, -7, 0.25, 2n ** 60n, "grüß 🌍", Uint8Array.of(0, 255), [1, ["x"]], { b: 1, a: { c: null } }];
+export const VALUES = [null, true, -7, 0.25, 2n ** 60n, "grüß 🌍", Uint8Array.of(0, 255), [1, ["x"]], { b: 1, a: { c: null } }];
 
 function editSet(set, round) {
   for (const element of [VALUES[round], `kept ${round}`, `passing ${round}`]) set.add(element);
