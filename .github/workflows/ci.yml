@@ -17,8 +17,8 @@ jobs:
     runs-on: ubuntu-latest
     # As root on Debian, the checks install their browsers and servers with apt-get.
     container:
-      # The check of the released API reads the JSON of this version of rustdoc.
-      image: rust:1.95-bookworm
+      # The stored instruction counts are those of this compiler. The checks fetch Node 26 themselves.
+      image: rust:1.100-bookworm
       # Tests kill servers, whose orphans need a process that reaps them. Browsers need more shared memory than the default.
       options: --init --shm-size=2g
     timeout-minutes: 120

@@ -2,7 +2,7 @@
 #
 #   docker build -f examples/deploy/service.Containerfile -t crdt-service .
 
-FROM rust:1-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 RUN cargo build --release --locked -p service --bin service

@@ -1,4 +1,4 @@
-//! Lines of programs that were written for release `b7c24c6`: as they were, or as `docs/reference/upgrading.md` changes them.
+//! Lines of programs that were written for release `b7c24c6`: as they were, or as the upgrade steps of `90405b14` change them.
 
 use std::time::Duration;
 
