@@ -288,17 +288,13 @@ test("a document whose edits can't be stored stays open, and the status says so"
   assert.equal((await documents.open({ schema, documentId: "a" })).doc.snapshot().body, "precious");
 });
 
-test("a store that is full gives up a document that has nothing unsent", async (context) => {
+test("a store that is full gives up a document that has nothing unsent", async () => {
   const [store, deleted] = [memoryStore(), []];
   let isFull = false;
   const open = async (id) => {
     const kept = await store.open(id);
     return { ...kept, tabs: true, append: (rows) => (isFull && id === "$documents" ? Promise.reject(new Error("full")) : kept.append(rows)) };
   };
-  const locks = { request: async (_name, _options, held) => held({}) };
-  const before = Object.getOwnPropertyDescriptor(globalThis, "navigator");
-  Object.defineProperty(globalThis, "navigator", { value: { locks }, configurable: true });
-  context.after(() => (before ? Object.defineProperty(globalThis, "navigator", before) : delete globalThis.navigator));
   const documents = await openDocuments({ store: { ...store, open, delete: async (id) => void deleted.push(id) } });
   await (await documents.open({ schema, documentId: "a" })).close();
   isFull = true;
@@ -357,4 +353,53 @@ test("a hub that cannot start after a pause is refused, and can be tried again",
   await until(() => documents.status.snapshot().server === "refused");
   documents.reconnect();
   await handle.whenSynced(soon);
+});
+
+/** A store whose disk answers only after `resume`. It counts the calls of `open`. */
+function stalledStore() {
+  const [inner, disk] = [memoryStore(), Promise.withResolvers()];
+  const store = { ...inner, opens: 0, resume: disk.resolve };
+  store.open = (...given) => {
+    store.opens += 1;
+    return disk.promise.then(() => inner.open(...given));
+  };
+  return store;
+}
+
+test("a store that does not answer holds up neither the opening nor the logout of another", async () => {
+  const [slow, ended] = [stalledStore(), []];
+  const first = openDocuments({ store: slow }).finally(() => ended.push("slow"));
+  await until(() => slow.opens === 1);
+
+  const other = await openDocuments({ store: memoryStore() });
+  assert.deepEqual(await other.logout(), { done: true, unsent: [] });
+  assert.deepEqual(ended, []);
+
+  slow.resume();
+  await (await first).dispose();
+});
+
+test("two openings of one store take turns", async () => {
+  const store = stalledStore();
+  const openings = [openDocuments({ store }), openDocuments({ store })];
+  await until(async () => store.opens + (await navigator.locks.query()).pending.length === openings.length);
+  assert.equal(store.opens, 1);
+
+  store.resume();
+  for (const documents of await Promise.all(openings)) await documents.dispose();
+});
+
+test("in a page, each store object waits for the one lock that all tabs of the origin take", async (context) => {
+  globalThis.location = new URL("https://example.org");
+  context.after(() => delete globalThis.location);
+  const store = stalledStore();
+  store.resume();
+
+  const { opening } = await navigator.locks.request("crdt $documents", async () => {
+    const opening = openDocuments({ store });
+    await until(async () => store.opens + (await navigator.locks.query()).pending.length > 0);
+    assert.equal(store.opens, 0);
+    return { opening };
+  });
+  await (await opening).dispose();
 });

@@ -5,4 +5,6 @@ export const page = globalThis as unknown as {
   readonly addEventListener?: Listen;
   readonly removeEventListener?: Listen;
   readonly document?: object;
+  /** Workers have it, too. */
+  readonly location?: object;
 };

@@ -3,6 +3,7 @@ import type { Bytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { attempt, later } from "../base/host.js";
 import { newDocumentId, openDoc, type OpenOptions, type StoredDoc } from "../document/doc.js";
+import { page } from "../document/page.js";
 import { type Schema, t } from "../fields/schema.js";
 import { archiveIdOf, inTurn } from "../store/archive.js";
 import { type Lease, take } from "../store/locks.js";
@@ -49,7 +50,7 @@ export const hasEnded = ({ root }: Catalog): boolean => root.ended.has(root.logi
 
 /** Opens the catalog. A logout that was interrupted is completed first. The next one waits until the lease is released. */
 export function openCatalog(options: Options): Promise<[Catalog, Lease | undefined]> {
-  return alone(async () => {
+  return alone(options.store, async () => {
     let catalog = await open(options.store);
     if (hasEnded(catalog)) {
       const ended = catalog.root.login.value;
@@ -145,9 +146,23 @@ async function asStorage<R>(failure: string, step: () => Promise<R>): Promise<R>
   }
 }
 
-/** Runs while no other tab opens the catalog or logs out, where the platform has locks. */
-export async function alone<R>(f: () => Promise<R>): Promise<R> {
-  const lease = await inTime((signal) => take("crdt ", CATALOG_ID, { signal }));
+const privateLocks = new WeakMap<Store, string>();
+
+/**
+ * The name of the lock on a store's catalog. The tabs and workers of an origin share their storage, each through a store object of its
+ * own, so they all take one lock. A server has no origin. It may keep a store for each user, and none of them must wait for another.
+ */
+function lockOf(store: Store): string {
+  if (page.location !== undefined) return CATALOG_ID;
+
+  const name = privateLocks.get(store) ?? `${CATALOG_ID} ${newDocumentId()}`;
+  privateLocks.set(store, name);
+  return name;
+}
+
+/** Runs while nobody else opens the store's catalog or logs out of it, where the platform has locks. */
+export async function alone<R>(store: Store, f: () => Promise<R>): Promise<R> {
+  const lease = await inTime((signal) => take("crdt ", lockOf(store), { signal }));
   return f().finally(() => lease?.release());
 }
 

@@ -193,7 +193,7 @@ export class Documents {
    * logout.
    */
   logout({ discard = false }: { discard?: boolean } = {}): Promise<Removal> {
-    return alone(async () => {
+    return alone(this.#options.store, async () => {
       const { known, login, ended, spares } = this.#catalog.root;
       // They are not added to the catalog, which would send them to a server that they may not be meant for.
       const others = [];
