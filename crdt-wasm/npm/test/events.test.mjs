@@ -1,51 +1,56 @@
-// Events, values, bytes and errors of random histories are those that were recorded from the release 2fc81441. `events/history.mjs`
-// makes the histories.
-//
-// To see what differs, run `node test/events/compare.mjs . RELEASE SEED 1`, where RELEASE is the built package of that release. If the
-// histories have changed, record them again with `node test/events/compare.mjs RELEASE --record`.
+// Random histories of edits, events and undo steps keep their invariants, and the short path for new items changes nothing in them.
+// `events/history.mjs` makes the histories.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { before, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 
-import { HASHES, lineOf, loadOwn, RECORDED, transcriptOf } from "./events/builds.mjs";
-import { missedFloors } from "./events/floors.mjs";
-import { CHANNELS } from "./events/transcript.mjs";
+import { createDoc, t } from "crdt-wasm";
+
 import { seam } from "../dist/ffi/wasm.js";
+import { SEED } from "./chance.mjs";
+import { missedFloors } from "./events/floors.mjs";
+import { play } from "./events/history.mjs";
+import { reportOf } from "./events/report.mjs";
+import { linesOf } from "./events/transcript.mjs";
 
-/** The floors count these first seeds. */
-const SHORT_SEEDS = 120;
-const SEEDS = process.env.SHORT ? SHORT_SEEDS : RECORDED;
+/** The floors count these first seeds, so only the later ones follow the variable SEED. */
+const COUNTED = 120;
+const SEEDS = process.env.SHORT ? COUNTED : 400;
+/** These first seeds are played several times. */
+const REPLAYED = SEEDS / 8;
 
-const lines = [];
-const faults = [];
+const firstLines = new Map();
+const faulty = [];
 const counts = new Map();
-let api;
+
+/** The pause lets go of the documents, which weak references keep until then. */
+async function transcriptOf(seed) {
+  await setImmediate();
+  return play(seed);
+}
+
+async function playsAsBefore(seed) {
+  const [lines, expected] = [linesOf(await transcriptOf(seed)), firstLines.get(seed)];
+  for (let at = 0; at < Math.max(lines.length, expected.length); at += 1) assert.equal(`seed ${seed}, ${lines[at]}`, `seed ${seed}, ${expected[at]}`);
+}
 
 before(async () => {
-  api = await loadOwn();
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const transcript = await transcriptOf(api, seed);
-    lines.push(lineOf(seed, transcript));
-    faults.push(...transcript.faults.map((fault) => `seed ${seed}, ${fault}`));
-    if (seed > SHORT_SEEDS) continue;
+  for (let nth = 1; nth <= SEEDS; nth += 1) {
+    const seed = nth <= COUNTED ? nth : SEED + nth;
+    const transcript = await transcriptOf(seed);
+    if (transcript.faults.length > 0) faulty.push(seed);
+    if (nth <= REPLAYED) firstLines.set(seed, linesOf(transcript));
+    if (nth > COUNTED) continue;
     for (const [what, count] of transcript.counts) counts.set(what, (counts.get(what) ?? 0) + count);
   }
 });
 
-test("every error has a code, no assign stops halfway, no snapshot has a key without a value, and in the end all documents show what a new one shows", () => assert.deepEqual(faults.slice(0, 3), []));
-
-for (const [nth, channel] of CHANNELS.entries()) {
-  test(`the ${channel} are those that were recorded`, () => {
-    const recorded = readFileSync(HASHES, "utf8").trim().split(/\r?\n/);
-    assert.equal(recorded.length, RECORDED);
-    const hashIn = (line) => line.split(" ")[1 + nth];
-    const seeds = lines.flatMap((line, at) => (hashIn(line) === hashIn(recorded[at]) ? [] : [at + 1]));
-    assert.ok(seeds.length === 0, `${seeds.length} seeds differ, first ${seeds.slice(0, 20).join(", ")}: see test/events/compare.mjs`);
-  });
-}
+test("every error has a code, no assign stops halfway, no snapshot has a key without a value, and in the end all documents show what a new one shows", () => {
+  if (faulty.length > 0) assert.fail(`${faulty.length} seeds have a fault, first ${reportOf(faulty[0])}`);
+});
 
 test("a seed gives the same transcript again, whatever was played before", async () => {
-  for (let seed = 4; seed > 0; seed -= 1) assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
+  for (let seed = 4; seed > 0; seed -= 1) await playsAsBefore(seed);
 });
 
 /** Plays the first seeds with other functions in the seam. Returns how often each function of `counted` has written rows. */
@@ -62,7 +67,7 @@ async function replay(functions, counted) {
   }
 
   try {
-    for (let seed = 1; seed <= SEEDS / 8; seed += 1) assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
+    for (let seed = 1; seed <= REPLAYED; seed += 1) await playsAsBefore(seed);
   } finally {
     Object.assign(seam, real);
   }
@@ -71,7 +76,7 @@ async function replay(functions, counted) {
 
 test("items from rows give the events, values and bytes of items that are written field by field", async () => {
   const written = await replay({}, ["insert_row", "write_open_rows"]);
-  for (const [name, count] of Object.entries(written)) assert.ok(count > SEEDS / 8, `${name} wrote rows ${count} times`);
+  for (const [name, count] of Object.entries(written)) assert.ok(count > REPLAYED, `${name} wrote rows ${count} times`);
 
   const declining = { insert_row: () => 0, open_rows: () => Uint8Array.of(0) };
   assert.deepEqual(await replay(declining, ["write_open_rows"]), { write_open_rows: 0 });
@@ -83,7 +88,6 @@ test("each kind of step and event occurs often enough", (context) => {
 });
 
 test("an edit tells a rich text in the order of its writes, unless it has begun that text", () => {
-  const { createDoc, t } = api;
   const doc = createDoc({ schema: { body: t.richText(), title: t.lwwRegister() }, documentId: "d" });
   const heard = [];
   doc.onChange(({ changes }) => heard.push(changes.map(({ path }) => path[0])));

@@ -1,7 +1,8 @@
 // A register that is overwritten where it lies gives the events, values, bytes and undo steps of the general path.
-// With OVERWRITES_DIST set to the folder `dist` of another build, the histories are held to that build instead.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+
+import { createDoc, t } from "crdt-wasm";
 
 import { Reader } from "../dist/base/bytes.js";
 import { encodeValue } from "../dist/base/values.js";
@@ -9,14 +10,11 @@ import { readChanges } from "../dist/fields/changes.js";
 import { readFills } from "../dist/fields/parts.js";
 import { seam } from "../dist/ffi/wasm.js";
 import { SEED } from "./chance.mjs";
-import { load, loadOwn } from "./events/builds.mjs";
 import { play } from "./overwrites/history.mjs";
 
 const HISTORIES = process.env.SHORT ? 100 : 600;
 const CHANGED = 2;
 
-const own = await loadOwn();
-const other = process.env.OVERWRITES_DIST && (await load(process.env.OVERWRITES_DIST));
 const real = { ...seam };
 
 /** Runs `work` with other functions in the seam. */
@@ -69,8 +67,8 @@ function counting(counts) {
 test("random histories are the same with and without overwrites in place", async (context) => {
   const counts = {};
   for (let seed = SEED + 1; seed <= SEED + HISTORIES; seed++) {
-    const expected = await withSeam(GENERAL, () => play(other || own, seed));
-    const found = await withSeam(counting(counts), () => play(own, seed));
+    const expected = await withSeam(GENERAL, () => play(seed));
+    const found = await withSeam(counting(counts), () => play(seed));
     for (const [at, line] of expected.entries()) assert.equal(found[at], line, `seed ${seed}, line ${at}:\n${found[at]}\n${line}`);
     assert.equal(found.length, expected.length, `seed ${seed}`);
   }
@@ -82,7 +80,6 @@ test("random histories are the same with and without overwrites in place", async
 });
 
 function board() {
-  const { createDoc, t } = own;
   const schema = { shapes: t.wholeList(t.struct({ x: t.lwwRegister() })) };
   const doc = createDoc({ schema, documentId: "d" });
   doc.root.shapes.assign([{ x: 1 }, { x: 2 }]);

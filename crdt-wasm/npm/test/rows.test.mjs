@@ -1,9 +1,7 @@
-// New items are written from rows, and their changes are made late. `events.test.mjs` holds them to a release in random histories.
+// New items are written from rows, and their changes are made late. `events.test.mjs` holds them to the general path in random histories.
 // These are the cases that those histories lack.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { MessageChannel } from "node:worker_threads";
 
 import { connect, createDoc, openDoc, t } from "crdt-wasm";
@@ -161,8 +159,6 @@ test("the keys of a map are told right after the key around it was removed and m
 });
 
 test("a listener does not keep the rows of removed items", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc");
   const doc = createDoc({ schema: { queue: t.list(t.struct({ body: t.lwwRegister(), unused: t.map(t.lwwRegister()) })) }, documentId: "d" });
   doc.onChange(() => {});
   const buffersAfter = async (count) => {
@@ -170,7 +166,7 @@ test("a listener does not keep the rows of removed items", async () => {
       doc.root.queue.push({ body: "x".repeat(100_000) });
       doc.root.queue.remove(0);
     }
-    for (let turn = 0; turn < 3; turn++) await new Promise((done) => (collect(), setImmediate(done)));
+    for (let turn = 0; turn < 3; turn++) await new Promise((done) => (gc(), setImmediate(done)));
     return process.memoryUsage().arrayBuffers;
   };
 

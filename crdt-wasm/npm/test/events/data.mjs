@@ -47,8 +47,7 @@ export function hasEmptyKey({ kind, item, fields }, data) {
 
 /** The paths of the outermost objects in `is` that are also in the snapshot `was`, at the same key or in the same array. */
 export function keptIn(was, is, path = [], kept = []) {
-  // Unlike 2fc81441, a block of a rich text keeps the object of its attributes over a keystroke.
-  if (!isContainer(was) || !isContainer(is) || path.at(-1) === "attrs") return kept;
+  if (!isContainer(was) || !isContainer(is)) return kept;
   if (was === is) {
     kept.push(path.join("."));
     return kept;

@@ -1,7 +1,7 @@
-// The cases that the recorded histories must reach, by the names under which transcripts count them.
+// The cases that the histories must reach, by the names under which transcripts count them.
 import { KINDS } from "./shapes.mjs";
 
-/** How often each case occurs at least in the seeds of CI: about half as often as when they were recorded. */
+/** How often each case occurs at least in the seeds of CI: about half as often as they did when the floors were set. */
 const FLOORS = {
   assign: { "beside items": 16, "to no items": 11 },
   batch: { local: 620, "of three kinds": 280, remote: 200, undo: 82 },

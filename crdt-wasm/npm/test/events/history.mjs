@@ -1,6 +1,8 @@
 // A random history on two or three documents. All of it follows from the seed, and none of it from the events that were heard.
 import { isDeepStrictEqual } from "node:util";
 
+import { createDoc, t } from "crdt-wasm";
+
 import { copy } from "./data.mjs";
 import { Editor, placeAt, THROWN } from "./editor.mjs";
 import { Moves } from "./moves.mjs";
@@ -16,11 +18,11 @@ export const ALL_MOVES = Array.from({ length: 11 }, (_, nth) => nth);
 const REPORTS = ["none", "none", "at once", "late", "late", "never", "varying"];
 
 /**
- * Plays these moves of a seed with a build of the package, and returns the transcript. It never waits, so neither timers nor the
- * collection of weak references have a say.
+ * Plays these moves of a seed, and returns the transcript. It never waits, so neither timers nor the collection of weak references
+ * have a say.
  */
-export function play(api, seed, moves = ALL_MOVES) {
-  const history = new History(api, seed);
+export function play(seed, moves = ALL_MOVES) {
+  const history = new History(seed);
   const restores = [
     replace(Date, "now", () => 1_700_000_000_000 + history.now),
     replace(performance, "now", () => history.now),
@@ -56,7 +58,7 @@ function habitsOf(dice, seed) {
     reports,
     isUnwatched,
     subscribes: !isUnwatched && dice.oneIn(reports === "none" ? 2 : 3),
-    /** After one step in so many, the state is noted. In between, what a build has put off stays undone. */
+    /** After one step in so many, the state is noted. In between, what the package has put off stays undone. */
     observesEvery: dice.of([1, 3, 8]),
     /** One observation in so many reads the snapshot of the document itself. With 0, it is always that of a mirror. */
     readsEvery: isUnwatched ? 0 : dice.of([0, 1, 1, 3]),
@@ -74,17 +76,15 @@ class History {
   /** The peer whose step runs. */
   #peer;
   #opened = [];
-  #api;
   #seed;
   #schema;
 
-  constructor(api, seed) {
+  constructor(seed) {
     const dice = this.dice.reset(seed);
-    this.#api = api;
     this.#seed = seed;
     this.habits = habitsOf(dice, seed);
     this.shape = dice.root();
-    this.#schema = mapValues(this.shape.fields, (shape) => typeOf(api.t, shape));
+    this.#schema = mapValues(this.shape.fields, (shape) => typeOf(t, shape));
 
     this.transcript = new Transcript(this.shape, this.habits);
     dice.onThrow = (what) => this.transcript.count(what);
@@ -188,7 +188,7 @@ class History {
   open(initial) {
     // The id of a document does not depend on how much the package has drawn before.
     this.noise.reset(Math.imul(this.#seed, 104_729) + this.#opened.length);
-    const doc = this.#api.createDoc({ schema: this.#schema, documentId: "events", initial });
+    const doc = createDoc({ schema: this.#schema, documentId: "events", initial });
     this.#opened.push(doc);
     return doc;
   }

@@ -1,7 +1,7 @@
 // The moves of a history. A move is one step, or a few that belong together.
 import { copy } from "./data.mjs";
 import { hasItems, isEditable, itemOf, placeAt } from "./editor.mjs";
-import { contains, isAny, isJson, isList, isText } from "./shapes.mjs";
+import { isAny, isJson, isList, isText } from "./shapes.mjs";
 
 const EDITS = {
   single: 10,
@@ -239,8 +239,7 @@ export class Moves {
   #assign(kind, peer, place, data, base) {
     const dice = this.#dice;
     const editor = this.#editor;
-    // Unlike in 2fc81441, a form that fills an empty rich text appends its blocks to those that were written since its base.
-    const hasBase = base !== undefined && !contains(place.shape, isRich);
+    const hasBase = base !== undefined;
     const assign = () => editor.call(place, "assign", data, ...(hasBase ? [{ base }] : []));
     const name = hasBase ? "assign with base" : kind;
     if (hasItems(place.shape)) this.#count((place.field.length ?? place.field.size) > 0 ? "assign beside items" : "assign to no items");

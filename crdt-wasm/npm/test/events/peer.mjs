@@ -97,9 +97,6 @@ export class Peer {
   }
 
   #noteConflict(how, { kind, path, written, shown, replica, local, edit }) {
-    // Only the conflict of a form has no edit. Unlike 2fc81441, a form also reports counters and words that both sides changed.
-    if (edit.length === 0) return;
-
     const { transcript } = this.#history;
     transcript.count(`conflict ${kind}`);
     transcript.note("events", how, this.name, { kind, path, written, shown, replica, local });

@@ -1,5 +1,4 @@
 // Random schemas, and plain data for them. A shape is `{ kind, options, item?, fields? }`, where `kind` is a name in `t`.
-// Nothing here imports the package, so that the same shapes serve two builds of it.
 import { chance, SEED } from "../chance.mjs";
 
 const LEAVES = ["lwwRegister", "lwwRegister", "mvRegister", "counter", "ewFlag", "orSet", "lwwMap", "text", "text", "richText", "json", "wholeJson"];
@@ -30,7 +29,7 @@ export function spell({ kind, options, item, fields }) {
 }
 
 export class Dice {
-  /** Begins the numbers of a seed. They do not follow the variable SEED, as recorded hashes depend on them. */
+  /** Begins the numbers of a seed. They do not follow the variable SEED, as the floors depend on them. */
   reset(seed) {
     this.below = chance(seed - Math.imul(SEED, 0x9e3779b1));
     return this;

@@ -1,29 +1,12 @@
-// What a history has done and seen. Each step has lines of JSON in several channels, so that one can differ while the others hold.
+// What a history has done and seen. Each step has lines of JSON in several channels.
 import { createHash } from "node:crypto";
 
 /** `messages` has the texts of errors, which name the path of what was refused. Their classes and codes are among the `values`. */
-export const CHANNELS = ["events", "values", "bytes", "messages"];
+const CHANNELS = ["events", "values", "bytes", "messages"];
 
 /** These methods may return a field. */
 const CREATORS = new Set(["push", "insert", "create", "set"]);
 const SPELLED_LENGTH_MAX = 300;
-
-/**
- * The messages that are worded differently than in 2fc81441, each with its text there. The path and the refused value are still
- * compared.
- */
-const REWORDED = [
-  [/expected (?:a finite number|plain data or null), not (\S+)$/, "$1 is no value"],
-  [/(an instance of \w+) cannot be stored:/, "$1 is no value:"],
-  [/(half a surrogate pair): cut strings between whole characters$/, "$1"],
-  [/(more than 128 bits): store it as a string$/, "$1"],
-  [/expected a safe integer, not (the \w+ \S+)$/, "$1 is no safe integer"],
-  [/index (\S+) is out of range: the parent/, "$1 is no index there: the parent"],
-  [/expected data in the form of a snapshot, not undefined$/, "undefined is no data"],
-  [/missing parent or index: set the parent first, and leave no gap in an array$/, "there is no such place"],
-];
-
-const asRecorded = (message) => REWORDED.reduce((text, [present, recorded]) => text.replace(present, recorded), message);
 
 /**
  * What the wasm says when it refuses a write. An `assign` checks its data before it writes, with messages of its own. So one of these
@@ -33,8 +16,8 @@ const REFUSED_WRITE = /field type not allowed here$|a number is negative, too la
 
 export const hashOf = (data) => createHash("sha256").update(data).digest("hex").slice(0, 8);
 
-/** The short hash of each channel. */
-export const hashesOf = ({ steps }) => CHANNELS.map((channel) => hashOf(steps.map((step) => step[channel].join("\t")).join("\n")));
+/** All lines of a transcript, each with its step and channel. */
+export const linesOf = ({ steps }) => steps.flatMap((step, nth) => CHANNELS.flatMap((channel) => step[channel].map((line) => `step ${nth}, ${channel}: ${line}`)));
 
 /** The keys of an event have no order that anybody relies on. */
 export const sorted = (object) => Object.fromEntries(Object.entries(object).sort(([one], [other]) => (one < other ? -1 : 1)));
@@ -122,7 +105,7 @@ export class Transcript {
       if (!error.code || error.code === "POISONED" || hasStoppedHalfway) this.fault(error.stack);
       this.count(`error ${error.code}`);
       this.note("values", nth, method, { error: error.name, code: error.code });
-      this.step.messages.push(JSON.stringify([nth, method, asRecorded(error.message)]));
+      this.step.messages.push(JSON.stringify([nth, method, error.message]));
       return undefined;
     } finally {
       this.#depth -= 1;

@@ -51,8 +51,8 @@ function isNoString(value) {
   return typeof value !== "string";
 }
 
-/** A map has only integers or only fractions as its keys. With both, the snapshot of 2fc81441 may keep an entry that has changed. */
-const numberKey = ({ hasFractions }, integer) => (hasFractions ? integer + 0.5 : integer);
+/** Some maps have fractions among their keys, beside integers. */
+const numberKey = ({ hasFractions }, integer) => (hasFractions && integer % 2 === 0 ? integer + 0.5 : integer);
 
 /** The key of the nth of many entries. The first few are among those that other calls use. */
 export const nthKey = (shape, nth) => (shape.options.keys === "number" ? numberKey(shape, nth) : ("abcd"[nth] ?? `k${nth}`));

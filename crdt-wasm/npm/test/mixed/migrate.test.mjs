@@ -1,4 +1,4 @@
-// A client of a release runs a migration, along with today's. `RELEASE_CHECKOUT` is a checkout in which its package is built.
+// A client of the last release runs a migration, along with today's. `RELEASE_CHECKOUT` is a checkout in which its package is built.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -9,10 +9,6 @@ import { loadCheckout } from "../releases/checkout.mjs";
 const { RELEASE, RELEASE_CHECKOUT } = process.env;
 assert.ok(RELEASE && RELEASE_CHECKOUT, "set RELEASE and RELEASE_CHECKOUT");
 const [old, today] = [await loadCheckout(RELEASE_CHECKOUT), await loadCheckout(join(import.meta.dirname, "../../../.."))];
-// The first three releases have no migrations.
-const options = { skip: !old.migrate };
-// The first release that has them records nothing about a result, and keeps the longest one.
-const keepsLongest = RELEASE.startsWith("0dd9c20");
 
 const from = ({ t }) => ({ todos: t.wholeList(t.lwwRegister()) });
 
@@ -30,7 +26,7 @@ function history(...lists) {
   return lists.map((todos) => (doc.assign({ todos }), doc.encode()));
 }
 
-test(`equal results of ${RELEASE} and of today count once, with the edits of both`, options, () => {
+test(`equal results of ${RELEASE} and of today count once, with the edits of both`, () => {
   const [bytes] = history(["milk", "Bob"]);
   const [one, other] = [old, today].map((version) => migrated(version, bytes));
   one.root.tasks.at(0).insert(0, "oat ");
@@ -39,7 +35,7 @@ test(`equal results of ${RELEASE} and of today count once, with the edits of bot
   for (const doc of [one, other]) assert.deepEqual(doc.snapshot().tasks, ["oat milk"]);
 });
 
-test(`a stale device of today leaves the work in a result of ${RELEASE} alone`, options, async () => {
+test(`a stale device of today leaves the work in a result of ${RELEASE} alone`, async () => {
   const [stale, newer] = history(["milk", "an obsolete thing"], ["milk"]);
   const team = migrated(old, newer);
   team.root.tasks.at(0).insert(0, "oat ");
@@ -51,7 +47,7 @@ test(`a stale device of today leaves the work in a result of ${RELEASE} alone`, 
   assert.ok(laptop.notices.every(({ missed }) => !missed));
 });
 
-test(`what a result of ${RELEASE} has missed is reported`, options, async () => {
+test(`what a result of ${RELEASE} has missed is reported`, async () => {
   const [first, second] = history(["milk"], ["milk", "pay"]);
   const [compared, late] = [0, 1].map(() => migrated(old, first));
   for (const doc of [compared, late]) doc.root.tasks.at(0).insert(0, "oat ");
@@ -59,10 +55,10 @@ test(`what a result of ${RELEASE} has missed is reported`, options, async () => 
   const docs = [compared, late].map((doc) => migrated(today, doc.encode()));
   docs[0].merge(second);
   await sleep(0);
-  assert.deepEqual(docs.map(({ notices }) => notices.map(({ missed }) => missed.written.todos)), [[["pay"]], [keepsLongest ? ["milk", "pay"] : ["pay"]]]);
+  assert.deepEqual(docs.map(({ notices }) => notices.map(({ missed }) => missed.written.todos)), [[["pay"]], [["pay"]]]);
 });
 
-test(`while ${RELEASE} migrates along, all end with the newer data, and edits in a removed result are reported`, options, async () => {
+test(`while ${RELEASE} migrates along, all end with the newer data, and edits in a removed result are reported`, async () => {
   const [short, long] = [["milk"], ["milk", "a long thing"]];
   for (const lists of [[short, long], [long, short]]) {
     for (const versions of [[old, today], [today, old]]) {
@@ -81,7 +77,7 @@ test(`while ${RELEASE} migrates along, all end with the newer data, and edits in
   }
 });
 
-test(`a late device with one more old edit keeps an edited result of ${RELEASE}, and reports its edits if that release removes it`, options, async () => {
+test(`a late device with one more old edit keeps an edited result of ${RELEASE}`, async () => {
   const [first, second] = history(["milk", "Bob"], ["milk", "Bob", "pay"]);
   const team = migrated(old, first);
   team.root.tasks.at(0).insert(0, "oat ");
@@ -91,11 +87,10 @@ test(`a late device with one more old edit keeps an edited result of ${RELEASE},
   assert.deepEqual(laptop.snapshot().tasks, ["oat milk", "Bob"]);
   assert.ok(laptop.notices.some(({ missed }) => missed?.written.todos.includes("pay")));
 
-  // The first release keeps only the longest result that it has seen, even one that is removed.
   const reports = [];
   laptop.onConflict(({ written }) => reports.push(written));
   for (let round = 0; round < 3; round++) meet(team, laptop);
   await sleep(0);
-  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, keepsLongest ? ["milk", "Bob", "pay"] : ["oat milk", "Bob"]);
-  assert.equal(reports.includes("oat "), keepsLongest);
+  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, ["oat milk", "Bob"]);
+  assert.ok(!reports.includes("oat "));
 });

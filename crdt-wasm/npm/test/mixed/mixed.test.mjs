@@ -1,4 +1,4 @@
-// The real package and relay of a release, linked with today's.
+// The real package and relay of the last release, linked with today's.
 // `RELEASE` is its commit, `RELEASE_CHECKOUT` a checkout in which both are built, and `CRDT_RELAY` today's relay.
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,7 +13,6 @@ import { startRelay, startVoters } from "../browser/relay.mjs";
 import { meet } from "../help.mjs";
 import { forSeeds } from "../plain/data.mjs";
 import { loadCheckout } from "../releases/checkout.mjs";
-import { UNCHECKED } from "../releases/fixtures.mjs";
 import { dataOf, documentId, editAll, schemaOf } from "../releases/sample.mjs";
 import { until } from "../wait.mjs";
 
@@ -50,14 +49,6 @@ test(`a relay of ${RELEASE} is upgraded, then its client, and the edits that wer
   await same(reader, doc);
 
   await editAll(doc, 1).stored;
-  if (RELEASE === UNCHECKED) {
-    const { status } = old.link(doc, relay);
-    let cause;
-    status.subscribe(() => (cause ??= status.snapshot().cause));
-    await until(() => cause, "the old client is told why it is refused");
-    assert.match(cause.message, /version/);
-    context.diagnostic(cause.message);
-  }
   const data = dataOf(doc);
   assert.notDeepEqual(dataOf(reader), data);
   await doc.dispose();
@@ -67,7 +58,7 @@ test(`a relay of ${RELEASE} is upgraded, then its client, and the edits that wer
   assert.deepEqual(dataOf(reader), data);
 });
 
-test(`${RELEASE} edits JSON along, and passes whole JSON on`, { skip: !old.t.json && "it has no JSON" }, () =>
+test(`${RELEASE} edits JSON along, and passes whole JSON on`, () =>
   forSeeds(10, (make) => {
     const [older, newer] = [old.createDoc({ schema: { x: old.t.json() }, documentId }), today.createDoc({ schema: { x: today.t.json(), y: today.t.wholeJson() }, documentId })];
     docs.push(older, newer);
@@ -79,10 +70,8 @@ test(`${RELEASE} edits JSON along, and passes whole JSON on`, { skip: !old.t.jso
     }
   }));
 
-const linked = { skip: RELEASE === UNCHECKED && "its frames are refused" };
-
 for (const [name, server] of [["today's relay", today], [`the relay of ${RELEASE}`, old]]) {
-  test(`old and new clients share edits, tokens and presence through ${name}`, linked, async (context) => {
+  test(`old and new clients share edits, tokens and presence through ${name}`, async (context) => {
     const relay = await startRelay("", server.relay);
     context.after(relay.stop);
     const [a, b] = [await open(old), await open(today)];
@@ -117,7 +106,7 @@ for (const [name, server] of [["today's relay", today], [`the relay of ${RELEASE
   });
 }
 
-test("three voters are upgraded one by one while commits run, and each commit has its own place", linked, async (context) => {
+test("three voters are upgraded one by one while commits run, and each commit has its own place", async (context) => {
   const { relays, voters } = await startVoters(old.relay);
   let isRunning = true;
   context.after(() => Promise.all(relays.map((relay) => relay.stop())));
@@ -170,69 +159,7 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
 
-// One type stands for all that a release does not know.
-const unknown = { skip: linked.skip || ("tree" in old.t && "it knows trees") };
-const withTree = { schema: { ...schemaOf(today.t, Object.keys(old.t)), pages: today.t.tree(today.t.text()) } };
-const NEWER = { code: "UNSUPPORTED_FORMAT" };
-
-async function isToldToUpdate({ status }, context) {
-  let refusal;
-  status.subscribe(() => (refusal ??= status.snapshot().cause && status.snapshot()));
-  await until(() => refusal, "the link is refused");
-  context.diagnostic(refusal.cause.message);
-  assert.match(refusal.cause.message, /version/);
-  return refusal.state;
-}
-
-test(`a client of ${RELEASE} that meets a new type is refused, and its edits arrive after its update`, unknown, async (context) => {
-  const relay = await startRelay("", today.relay);
-  context.after(relay.stop);
-  const [doc, writer] = [await open(old, { store: old.fileStore(join(folder, "linked")) }), await open(today, withTree)];
-  const link = old.link(doc, relay);
-  today.link(writer, relay);
-  writer.root.orSet.add("before");
-  await until(() => doc.root.orSet.has("before"));
-  writer.root.pages.create("root", "new");
-  await isToldToUpdate(link, context);
-  await isToldToUpdate(old.link(await open(old), relay), context);
-  await doc.edit(() => doc.root.orSet.add("unsent")).stored;
-  await doc.dispose();
-  const updated = await open(today, { ...withTree, store: today.fileStore(join(folder, "linked")) });
-  today.link(updated, relay);
-  await until(() => writer.root.orSet.has("unsent") && updated.root.pages.size === 1);
-});
-
-test(`a new type waits in its client until the relay of ${RELEASE} is updated`, unknown, async (context) => {
-  const relay = await startRelay("", old.relay);
-  context.after(relay.stop);
-  const [writer, reader] = [await open(today, withTree), await open(today, withTree)];
-  writer.root.pages.create("root", "new");
-  assert.equal(await isToldToUpdate(today.link(writer, relay), context), "refused");
-  await relay.kill();
-  await relay.start(today.relay);
-  writer.reconnect();
-  today.link(reader, relay);
-  await until(() => reader.root.pages.size === 1);
-});
-
-test(`${RELEASE} calls bytes and stores with a new type newer, and leaves them`, unknown, async () => {
-  const [store, deltas] = [old.memoryStore(), []];
-  const [doc, writer] = [await open(old, { store }), await open(today, { ...withTree, store })];
-  writer.onDelta((bytes) => deltas.push(bytes));
-  writer.root.pages.create("root", "new");
-  await until(() => deltas.length > 0);
-  for (const bytes of [...deltas, await writer.encode(), await writer.deltaSince(await doc.version())]) assert.throws(() => doc.merge(bytes), NEWER);
-  await doc.edit(() => doc.root.orSet.add("unsent")).stored;
-  await assert.rejects(open(old, { store }), NEWER);
-  await doc.inside.keeper.settled();
-  await doc.inside.keeper.fold();
-  await writer.inside.keeper.purge();
-  await assert.rejects(open(old, { store }), NEWER);
-  const { root } = await open(today, { ...withTree, store });
-  assert.deepEqual([root.orSet.has("unsent"), root.pages.size], [true, 1]);
-});
-
-test(`a client of ${RELEASE} fetches a large document, is held at the quota, and deletes`, { skip: RELEASE === UNCHECKED }, async (context) => {
+test(`a client of ${RELEASE} fetches a large document, is held at the quota, and deletes`, async (context) => {
   const relay = await startRelay("document_bytes_max = 3_050_000\n", today.relay);
   context.after(relay.stop);
   const [writer, other] = await Promise.all([old, today].map((version) => open(version, { schema: { values: version.t.lwwMap() } })));
@@ -249,7 +176,7 @@ test(`a client of ${RELEASE} fetches a large document, is held at the quota, and
   await until(() => other.root.values.has("more") && writer.status.snapshot().unacked === 0);
 });
 
-test(`a document of a lone relay of ${RELEASE} gets commits, and its old client goes on`, linked, async (context) => {
+test(`a document of a lone relay of ${RELEASE} gets commits, and its old client goes on`, async (context) => {
   const relay = await startRelay("", old.relay);
   context.after(relay.stop);
   const [a, b] = [await open(old), await open(today)];
@@ -283,7 +210,6 @@ test(`a page of ${RELEASE} reads the grants to many visitors, and waits for the 
   assert.ok(bank.root.stock.tryDecrement(5));
   page.merge(bank.encode());
   assert.deepEqual([page.root.stock.value, page.root.stock.rights, page.encode()], [95, 40, bank.encode()]);
-  if (RELEASE === UNCHECKED) return;
 
   let [saved, visit, sent] = [undefined, bank, undefined];
   for (let n = 0; n < 40; n++) {

@@ -1,6 +1,5 @@
-// An editor of a release edits one rich text with two of today.
+// An editor of the last release edits one rich text with two of today.
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -12,16 +11,9 @@ import { author, check, schema } from "../rich/author.mjs";
 import { eachSeed, editor, holding, replica } from "../rich/editor.mjs";
 
 const resolveDir = join(process.env.RELEASE_CHECKOUT, "crdt-wasm/npm/dist");
-const skip = !existsSync(join(resolveDir, "prosemirror-rich.js")) && "this release has no rich text";
 const spelled = (node) => (node.isText ? node.text : `${node.type.name}${JSON.stringify(node.attrs)}(${node.children.map(spelled).join("")})`);
 
-/** The blocks with content, in their wrappers. */
-function filled(node) {
-  const inner = node.isTextblock || node.isLeaf ? "" : node.children.map(filled).join("");
-  return node.isLeaf || (node.isTextblock && node.childCount > 0) ? spelled(node) : inner && `${node.type.name}(${inner})`;
-}
-
-test("editors that take turns show one document, and concurrent ones the same text", { skip }, async () => {
+test("editors that take turns show one document, and concurrent ones the same text", async () => {
   // From here, the release finds today's ProseMirror.
   const outfile = join(import.meta.dirname, "../../node_modules/.cache/release-rich.mjs");
   await build({ stdin: { contents: 'export * from "./index.js"; export * from "./prosemirror-rich.js";', resolveDir }, bundle: true, packages: "external", format: "esm", outfile });
@@ -40,9 +32,7 @@ test("editors that take turns show one document, and concurrent ones the same te
       sync();
       for (const shown of [...views.map(({ state }) => state.doc), nodeOf(replica(8, older).root.body, schema)]) {
         check(shown);
-        // The release shows the line of a deleted first block as an empty one.
-        const hasMore = (shown === views[0].state.doc) !== (view === views[0]) && JSON.stringify(older.root.body.snapshot()).includes('"^gone"');
-        if (round < 20) assert.equal(...[shown, tr.doc].map(hasMore ? filled : spelled), `${name} in editor ${views.indexOf(view)}\n${tr.before}\n${tr.doc}\n${shown}`);
+        if (round < 20) assert.equal(spelled(shown), spelled(tr.doc), `${name} in editor ${views.indexOf(view)}\n${tr.before}\n${tr.doc}\n${shown}`);
         else assert.equal(shown.textContent, view.state.doc.textContent);
       }
     }

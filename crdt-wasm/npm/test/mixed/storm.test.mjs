@@ -1,13 +1,10 @@
-// The storm after an upgrade: the release's relay fills a folder, the move to each store is cut short, and some clients stay old.
+// The storm after an upgrade: the last release's relay fills a folder, the move to PostgreSQL is cut short, and some clients stay old.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
 import { after, test } from "node:test";
 
 import { loadCheckout } from "../releases/checkout.mjs";
-import { UNCHECKED } from "../releases/fixtures.mjs";
 import { documents } from "../stores/help.mjs";
 import { startPostgres } from "../stores/postgres.mjs";
 import { History } from "../stores/storm/clients.mjs";
@@ -17,7 +14,6 @@ import { until } from "../wait.mjs";
 const { RELEASE, RELEASE_CHECKOUT, CRDT_RELAY } = process.env;
 const [old, postgres] = [await loadCheckout(RELEASE_CHECKOUT), await startPostgres()];
 after(postgres.stop);
-const linked = { skip: RELEASE === UNCHECKED && "its frames are refused" };
 const NAMES = ["busy", "visited", ...Array.from({ length: 98 }, (_, at) => `old ${at}`)];
 
 async function fill(context) {
@@ -43,15 +39,13 @@ async function interrupt(context, args, moved) {
   context.diagnostic(`killed after ${counts.slice(1).join(", ")} of ${NAMES.length} documents`);
 }
 
-test(`a folder of ${RELEASE} migrates through kills, and keeps its promises`, linked, async (context) => {
+test(`a folder of ${RELEASE} keeps its promises under today's relay`, async (context) => {
   const { cluster, history, relay } = await fill(context);
-  const [data, migrated] = ["../data", "../data/migrated"].map((path) => join(relay.config, path));
-  if (!existsSync(join(data, "documents.sqlite"))) await interrupt(context, [relay.config], () => (existsSync(migrated) ? readdirSync(migrated).length : 0));
   await relay.start(CRDT_RELAY);
   context.diagnostic(await storm(cluster, history, old));
 });
 
-test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its promises`, linked, async (context) => {
+test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its promises`, async (context) => {
   const [{ history, relay }, cluster] = [await fill(context), await makeCluster(context, postgres)];
   const [file, [first]] = [`${relay.config}.backup`, cluster.relays];
   assert.match((await documents(relay, "backup", file)).text, /^100 documents/);
@@ -63,8 +57,7 @@ test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its pr
   context.diagnostic(await storm(cluster, history, old));
 });
 
-const shares = { skip: !["docs", "docs/operation"].some((folder) => existsSync(join(RELEASE_CHECKOUT, folder, "postgres.md"))) && "its relay has no PostgreSQL" };
-test(`relays of ${RELEASE} and of today share a database during a rolling upgrade, and keep their promises`, shares, async (context) => {
+test(`relays of ${RELEASE} and of today share a database during a rolling upgrade, and keep their promises`, async (context) => {
   const cluster = await makeCluster(context, postgres);
   await Promise.all(cluster.relays.map((relay) => relay.start(old.relay)));
   const upgrades = cluster.relays.map((relay) => async () => {

@@ -1,4 +1,6 @@
 // Random histories of two people who mostly overwrite registers, in random containers and in JSON.
+import { createDoc, t } from "crdt-wasm";
+
 import { Dice, mapValues, typeOf } from "../events/shapes.mjs";
 
 const CONTAINERS = ["struct", "list", "wholeList", "map", "wholeMap", "tree"];
@@ -62,7 +64,7 @@ class Person {
   /** The deltas that the other one has not merged yet. */
   sent = [];
 
-  constructor({ createDoc, t }, dice, shape, log, readLater) {
+  constructor(dice, shape, log, readLater) {
     Object.assign(this, { dice, shape, log });
     this.doc = createDoc({ schema: { ...mapValues(shape.fields, (field) => typeOf(t, field)), count: t.counter() }, documentId: "d" });
     this.history = dice.oneIn(5) ? undefined : this.doc.undo({ captureMs: dice.of([0, 500, Infinity, Infinity]) });
@@ -163,7 +165,7 @@ class StrongRef {
 }
 
 /** Returns all that the two people have heard and read, and all bytes. It takes over the clocks, the chance and the weak references of the process. */
-export async function play(api, seed) {
+export async function play(seed) {
   const dice = new Dice().reset(seed);
   const hidden = new Dice().reset(seed + 1);
   let clock = 0;
@@ -177,7 +179,7 @@ export async function play(api, seed) {
   const shape = { kind: "struct", options: {}, fields };
   const lines = [];
   const readLater = [];
-  const people = ["first", "second"].map((name) => new Person(api, dice, shape, (line) => lines.push(`${name}: ${line}`), readLater));
+  const people = ["first", "second"].map((name) => new Person(dice, shape, (line) => lines.push(`${name}: ${line}`), readLater));
   for (const [name, field] of Object.entries(shape.fields)) people[0].doc.root[name].assign(dataOf(dice, field));
 
   for (let step = 0; step < STEPS; step++) {

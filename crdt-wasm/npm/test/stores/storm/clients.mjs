@@ -26,8 +26,7 @@ export class History {
       return places.get(key);
     };
     return {
-      // A release knows no voters unless it is told.
-      add: note("add", (number, limit) => doc.edit(() => set.add(number)).acked(version === today ? "majority" : 1, limit)),
+      add: note("add", (number, limit) => doc.edit(() => set.add(number)).acked("majority", limit)),
       commit: note("commit", (number, limit) => doc.commit(() => takePlace(String(number)), limit)),
       read: note("read", async (_, limit, level) => (await doc.readAt(level, limit, () => ({ set: [...set], places: places.snapshot() }))).value),
       close: () => doc.dispose(),
