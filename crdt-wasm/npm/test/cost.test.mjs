@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { Session } from "node:inspector/promises";
 import { test } from "node:test";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapStatistics } from "node:v8";
 
-// Optimized code counts fewer calls, and the load of the machine decides when it is ready.
-setFlagsFromString("--no-opt");
+assert.ok(process.execArgv.includes("--no-opt"), "run this with test/run.mjs, which gives V8 its flags");
+
 const engine = new Session();
 engine.connect();
 await engine.post("Profiler.enable");

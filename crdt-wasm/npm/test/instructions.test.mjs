@@ -51,7 +51,7 @@ function bounded(what, measure) {
   if (ROW) return;
 
   test(what, (context) => {
-    const cost = JSON.parse(execFileSync(process.execPath, [fileURLToPath(import.meta.url)], { env: { ...process.env, ROW: what } }));
+    const cost = JSON.parse(execFileSync(process.execPath, ["--no-opt", "--no-maglev", fileURLToPath(import.meta.url)], { env: { ...process.env, ROW: what } }));
     for (const [unit, bound] of Object.entries(BOUNDS[what])) {
       const count = Math.round(cost[unit]);
       const line = `${count.toLocaleString("en")} ${unit}, and the bound is ${bound.toLocaleString("en")}`;

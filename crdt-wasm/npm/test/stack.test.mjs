@@ -2,11 +2,10 @@
 // The two builds of the wasm need different amounts of stack.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
 
-// The optimising compiler makes the largest stack frames. Normally it only gets code that has run for a while.
-setFlagsFromString("--no-liftoff");
-const { connect, createDoc, t } = await import("crdt-wasm");
+import { connect, createDoc, t } from "crdt-wasm";
+
+assert.ok(process.execArgv.includes("--no-liftoff"), "run this with test/run.mjs, which gives V8 its flags");
 
 /** Fills the stack. Then calls `f` with a little more room each time, until it succeeds. */
 function atTheEnd(f) {

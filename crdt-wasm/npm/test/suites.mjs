@@ -1,17 +1,17 @@
 // Which test files make up a suite, and how Node runs each.
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 
 /** These folders need more than Node and Chromium, and run only by their names. */
 const APART = ["firefox", "hosts", "install", "mixed", "stores", "webkit"];
 /** These files are slow, or examine the shipped files. `shipped` has them, and `quick` has the others. */
-const SHIPPED = /^(api|bundle|cost|events|file|growth|instructions|leak|pack|upgrade|browser\/(bundlers|readme))\./;
+const SHIPPED = /^(bundle|cost|events|file|growth|instructions|leak|pack|upgrade|browser\/(bundlers|readme))\./;
 /** Only `long` has these. `controls` tests other tests, and `examples` installs each example. */
 const LONG = /^(controls|browser\/examples)\./;
 /** `shipped` runs these on the wasm for pages, too. */
 const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(api|assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
+const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
 const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
 /** `soak` gives this file a step of its own. */
@@ -23,8 +23,20 @@ const [inNode, inChromium] = [filesIn(""), filesIn("browser/")];
 // The longest files start first, and the short ones fill the gaps at the end.
 const all = [...new Set(["growth.test.mjs", ...inChromium, ...inNode])];
 
+/**
+ * The flags that V8 needs for a file. It may abort if one changes while it runs.
+ * - Optimised code counts fewer calls, and the load of the machine decides when it is ready.
+ * - The optimising compiler of wasm makes the largest stack frames. Normally it only gets code that has run for a while.
+ */
+const V8_FLAGS = {
+  "cost.test.mjs": ["--no-opt"],
+  "growth.test.mjs": ["--no-opt", "--no-maglev"],
+  "instructions.test.mjs": ["--no-opt", "--no-maglev"],
+  "stack.test.mjs": ["--no-liftoff"],
+};
+
 /** A job has a name, and a test file with flags for Node, or another `program`. It may have an `env`. */
-export const jobOf = (file, name = file, flags = []) => ({ name, flags, file });
+export const jobOf = (file, name = file, flags = []) => ({ name, flags: [...(V8_FLAGS[relative(here, file)] ?? []), ...flags], file });
 const plain = (files) => files.map((name) => jobOf(join(here, name), name));
 /** The build that starts first is the one that runs. */
 const onWasmForPages = (files) => files.map((name) => jobOf(join(here, name), `${name} on the wasm for pages`, ["--import=./dist/index.js"]));

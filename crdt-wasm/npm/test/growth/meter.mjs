@@ -1,12 +1,11 @@
 // The package with counters in place of a clock: for the blocks of its JavaScript, and for the instructions of its wasm.
 // Time and chance are fixed, so each run counts the same.
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { Session } from "node:inspector";
-import { setFlagsFromString } from "node:v8";
 
-// Optimised code counts fewer calls.
-setFlagsFromString("--no-opt");
-setFlagsFromString("--no-maglev");
+assert.ok(process.execArgv.includes("--no-opt"), "run this with test/run.mjs, which gives V8 its flags");
+
 const engine = new Session();
 engine.connect();
 engine.post("Profiler.enable");
