@@ -19,7 +19,14 @@ export async function measureDelay(
   seconds: number,
   load?: () => Promise<void>,
 ) {
-  const words = [join(import.meta.dirname, "pair.mjs"), system, `ws://127.0.0.1:${port}`, document, String(seconds)];
+  const words = [
+    ...process.execArgv,
+    join(import.meta.dirname, "pair.ts"),
+    system,
+    `ws://127.0.0.1:${port}`,
+    document,
+    String(seconds),
+  ];
   const pair = promisify(execFile)(process.execPath, words);
   await Promise.race([once(pair.child.stdout!, "data"), pair]);
   const [{ stdout }] = await Promise.all([pair, load?.()]);

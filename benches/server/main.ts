@@ -9,7 +9,7 @@ import { chromium } from "playwright-core";
 import { visit, VISITS } from "./browser.ts";
 import { KEY_EVERY_MS } from "./delay.ts";
 import { COLLEAGUES, documents, idle, PARAGRAPH_LETTERS, PARAGRAPHS, room, ROOM_TYPISTS, SOCKETS_MAX, TYPISTS_MAX, verify } from "./load.ts";
-import manifest from "./package.json";
+import manifest from "./package.json" with { type: "json" };
 import { Server } from "./server.ts";
 import { type Figures, table } from "./table.ts";
 

@@ -49,7 +49,7 @@ export class Server {
     this.port = await listen(free);
     await once(free.close(), "close");
     writeFileSync(config, `address = "127.0.0.1:${this.port}"\n${RELAY}`);
-    const hocuspocus = [process.execPath, join(import.meta.dirname, "hocuspocus.mjs"), String(this.port), join(this.#data, "db.sqlite")];
+    const hocuspocus = [process.execPath, join(import.meta.dirname, "hocuspocus.ts"), String(this.port), join(this.#data, "db.sqlite")];
     const [program, ...words] = this.system === "relay" ? [this.relay, config] : hocuspocus;
     const child = (this.#child = spawn(program, words, { stdio: ["ignore", "ignore", "inherit"] }));
     await until(() => {

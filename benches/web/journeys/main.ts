@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { chromium } from "playwright-core";
 
-import manifest from "../package.json";
+import manifest from "../package.json" with { type: "json" };
 import { firstEdit, LINES, PAGES } from "./cold.ts";
 import {
   best,
@@ -88,7 +88,7 @@ for (const journey of journeys) await add(inNode, `${journey} in Node`, () => tr
 if (parts.includes("first")) {
   const inNewProcess = async (name: Name) => ({
     first: Number(
-      execFileSync(process.execPath, ["--expose-gc", process.argv[1], "--first", name], {
+      execFileSync(process.execPath, [...process.execArgv, process.argv[1], "--first", name], {
         input: JSON.stringify(start),
       }),
     ),

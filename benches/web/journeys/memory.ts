@@ -35,7 +35,7 @@ export async function memory(plan: Plan): Promise<Figures> {
   const figures: Figures = {};
   for (const [row, [, ofAutomerge]] of Object.entries(WRITES)) {
     const measure = async (name: Name, share: number) => {
-      const words = ["--expose-gc", process.argv[1], "--memory", row, name, String(share)];
+      const words = [...process.execArgv, process.argv[1], "--memory", row, name, String(share)];
       return { [row]: Number(execFileSync(process.execPath, words)) };
     };
     Object.assign(figures, await best(measure, ofAutomerge, { ...plan, rounds: 1 }));

@@ -56,7 +56,7 @@ function measure(open: Open): number[] {
 if (process.env.LIBRARY) {
   console.log(JSON.stringify(measure(LIBRARIES[Number(process.env.LIBRARY)])));
 } else {
-  const run = (nth: number): number[] => JSON.parse(execFileSync(process.execPath, ["--expose-gc", ...process.argv.slice(1)], { env: { LIBRARY: `${nth}` } }).toString());
+  const run = (nth: number): number[] => JSON.parse(execFileSync(process.execPath, [...process.execArgv, ...process.argv.slice(1)], { env: { LIBRARY: `${nth}` } }).toString());
   const results = LIBRARIES.map((_, nth) => run(nth));
   const rows = ["write, ms", "load and read, ms", "memory, MB", "encoded, kB"].map(
     (name, nth) => `| ${name} | ${results.map((figures) => figures[nth].toFixed(1)).join(" | ")} | ${(results[0][nth] / results[2][nth]).toFixed(2)} |`,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { createDoc, t } from "crdt-wasm";
 import { chance, SEED } from "./chance.mjs";
@@ -59,8 +59,8 @@ const data = record({
   json: keyed(key, json),
 });
 
-test("assign is the inverse of snapshot, writes nothing for equal data, and is undone in one step", () => {
-  fc.assert(fc.property(data, data, fc.boolean(), (first, second, listens) => {
+test("assign is the inverse of snapshot, writes nothing for equal data, and is undone in one step", async () => {
+  await fc.assert(fc.property(data, data, fc.boolean(), (first, second, listens) => {
     const [a, b] = pair(first);
     if (listens) for (const doc of [a, b]) doc.onChange(() => {});
     const history = a.undo();
@@ -76,8 +76,8 @@ test("assign is the inverse of snapshot, writes nothing for equal data, and is u
   }), runs);
 });
 
-test("concurrent assignments, also from a stale base, end in what a new reader sees", () => {
-  fc.assert(fc.property(data, data, data, data, (first, one, other, late) => {
+test("concurrent assignments, also from a stale base, end in what a new reader sees", async () => {
+  await fc.assert(fc.property(data, data, data, data, (first, one, other, late) => {
     const [a, b] = pair(first);
     const base = a.snapshot();
     a.onChange(() => {});

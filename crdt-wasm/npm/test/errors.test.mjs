@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SEED } from "./chance.mjs";
 import { dataOf, editAll, schemaOf } from "./releases/sample.mjs";
@@ -55,10 +55,10 @@ test("an error names the field and the cause, at any depth, and nothing is writt
   assert.deepEqual(doc.encode(), before);
 });
 
-test("an error leads to the part of a value that was refused", () => {
+test("an error leads to the part of a value that was refused", async () => {
   const { one } = open().root;
   const step = fc.oneof(fc.nat(3), fc.stringMatching(/^[b-y]{1,5}$/));
-  fc.assert(fc.property(fc.array(step, { maxLength: 6 }), fc.constantFrom(NaN, () => {}, new Map(), Symbol(), "\udc00"), (way, bad) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 6 }), fc.constantFrom(NaN, () => {}, new Map(), Symbol(), "\udc00"), (way, bad) => {
     const around = (value, key) => (typeof key === "number" ? [...Array(key).fill([{ a: 1 }]), value, 2] : { a: [1], [key]: value, z: 2 });
     const path = way.map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`)).join("");
     refuses(() => one.set(way.reduceRight(around, bad)), "BAD_VALUE", `one: value${path}`, "");

@@ -10,7 +10,7 @@ import { guide } from "./manual.mjs";
 const here = new URL("..", import.meta.url).pathname;
 
 /** The block that begins with this comment, and what a page would take of the framework beside it. */
-async function page(framework, beside) {
+async function page(framework, beside, mode = "production") {
   const [, block] = guide("frameworks.md").match(new RegExp(`\`\`\`javascript\\n(// ${framework}[\\s\\S]*?)\`\`\``)) ?? assert.fail(`no block for ${framework}`);
   const { outputFiles } = await build({
     stdin: { contents: block + beside, resolveDir: here },
@@ -18,7 +18,8 @@ async function page(framework, beside) {
     format: "esm",
     platform: "browser",
     write: false,
-    define: { "process.env.NODE_ENV": '"production"' },
+    conditions: [mode],
+    define: { "process.env.NODE_ENV": JSON.stringify(mode) },
   });
   return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`);
 }
@@ -56,17 +57,39 @@ test("Vue: a reference that follows, until its scope is gone", async () => {
   assert.equal(value.value, start + 3, "nobody listens any more");
 });
 
-test("Solid: a signal that follows, until its owner is gone", async () => {
-  const { useField, createRoot, createRenderEffect } = await page("Solid", 'export { createRenderEffect, createRoot } from "solid-js";');
-  const [told, start] = [[], stock.snapshot()];
-  const [value, dispose] = createRoot((dispose) => {
-    const value = useField(stock);
-    createRenderEffect(() => told.push(value()));
-    return [value, dispose];
+for (const mode of ["production", "development"]) {
+  const solid = () => page("Solid", 'export { createComponent, createRenderEffect, createRoot, flush } from "solid-js";', mode);
+
+  test(`Solid in ${mode}: a signal that follows, until its owner is gone`, async () => {
+    const { useField, createRoot, createRenderEffect, flush } = await solid();
+    const [told, start] = [[], stock.snapshot()];
+    const [value, dispose] = createRoot((dispose) => {
+      const value = useField(stock);
+      createRenderEffect(value, (count) => void told.push(count));
+      return [value, dispose];
+    });
+    stock.increment(3);
+    flush();
+    dispose();
+    stock.increment();
+    flush();
+    assert.deepEqual(told, [start, start + 3]);
+    assert.equal(value(), start + 3, "nobody listens any more");
   });
-  stock.increment(3);
-  dispose();
-  stock.increment();
-  assert.deepEqual(told, [start, start + 3]);
-  assert.equal(value(), start + 3, "nobody listens any more");
-});
+
+  test(`Solid in ${mode}: a component may edit a field in its body`, async (context) => {
+    const { useField, createComponent, createRoot, flush } = await solid();
+    const start = stock.snapshot();
+    function Stock() {
+      const value = useField(stock);
+      stock.increment();
+      return value;
+    }
+    const value = createRoot((dispose) => {
+      context.after(dispose);
+      return createComponent(Stock, {});
+    });
+    flush();
+    assert.equal(value(), start + 1);
+  });
+}

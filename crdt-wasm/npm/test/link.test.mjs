@@ -369,10 +369,10 @@ test("a socket that is silent is doubted after 45 seconds and given up after 10 
 test("a connection that fails is tried again soon, whatever the runtime says of it", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const ways = {
-    // Browsers, Node 24 and the package ws.
+    // Browsers, Node and the package ws.
     "an error, and that it was closed": [(socket) => (socket.onerror({}), socket.onclose({ code: 1006 })), 0],
     "that it was closed": [(socket) => socket.onclose({ code: 1006 }), 0],
-    // Node 22, where nobody listens at the other end.
+    // Some runtimes, where nobody listens at the other end.
     "an error alone": [(socket) => socket.onerror({ message: "refused" }), 100],
     nothing: [() => {}, 15_000],
   };
@@ -396,12 +396,10 @@ test("a connection that fails is tried again soon, whatever the runtime says of 
 });
 
 test("a real port that refuses is tried again soon, and is reached once it listens", () => {
-  const flags = [...(process.version.startsWith("v20.") ? ["--experimental-websocket"] : []), "--no-warnings"];
-  assert.equal(execFileSync(process.execPath, [...flags, join(import.meta.dirname, "refused.mjs")], { encoding: "utf8", timeout: 90_000 }), "crdt.v1");
+  assert.equal(execFileSync(process.execPath, [join(import.meta.dirname, "refused.mjs")], { encoding: "utf8", timeout: 90_000 }), "crdt.v1");
 });
 
 test("what the platform lacks is an error at the call, which says what to use", () => {
-  const place = mkdtempSync(join(tmpdir(), "crdt-"));
   const program = (body) => `
     for (const name of ["WebSocket", "BroadcastChannel", "indexedDB"]) delete globalThis[name];
     const { openDoc, t } = await import(${JSON.stringify(import.meta.resolve("crdt-wasm"))});
@@ -409,19 +407,14 @@ test("what the platform lacks is an error at the call, which says what to use", 
     const { indexedDb } = await import(${JSON.stringify(import.meta.resolve("crdt-wasm/store"))});
     const told = async (f) => { try { return await f(); } catch (error) { return error.code + " " + error.message; } };
     ${body}`;
-  const run = (body) => execFileSync(process.execPath, ["--input-type=module", "-e", program(body)], { cwd: place, encoding: "utf8" });
+  const run = (body) => execFileSync(process.execPath, ["--input-type=module", "-e", program(body)], { encoding: "utf8" });
   const lines = run(`
     console.log(await told(() => webSocket("ws://nowhere")));
     console.log(await told(() => broadcast()));
     console.log(await told(() => openDoc({ schema: { n: t.pnCounter() }, documentId: "d", store: indexedDb() })));`).trim().split("\n");
   assert.deepEqual(lines.map((line) => line.split(" ")[0]), ["PLATFORM", "PLATFORM", "PLATFORM"]);
-  assert.match(lines[0], /install the package ws, or pass \{ open/);
+  assert.match(lines[0], /pass \{ open/);
   assert.match(lines[2], /fileStore/);
-  // The package is found where the program runs.
-  mkdirSync(join(place, "node_modules/ws"), { recursive: true });
-  writeFileSync(join(place, "node_modules/ws/index.js"), `module.exports = class { constructor(url) { console.log("dialled " + url); } close() {} };`);
-  assert.equal(run(`webSocket("ws://nowhere").start("d", { status() {}, port() {} })();`), "dialled ws://nowhere\n");
-  rmSync(place, { recursive: true });
 });
 
 test("a page on a channel leaves nothing behind that listens, and says once that it is here", async (context) => {

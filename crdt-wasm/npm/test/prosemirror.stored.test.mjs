@@ -118,17 +118,26 @@ test("an SVG shows only as the source of an img, also in a node view", async () 
   }
 });
 
-test("BlockNote shows an SVG in an image block, and not as a file or a link", async () => {
+test("BlockNote shows an SVG in an image block, and not as a file", async () => {
   const docs = [replica(1), replica(2)];
   const [ann, bob] = docs.map((doc) => PRODUCTS.BlockNote([richCollab(doc.root.body)]));
   await sleep(0);
-  const blocks = [["image", true], ["image", false], ["file", true]].map(([type, showPreview]) => ({ type, props: { url: SVG, showPreview } }));
+  const blocks = ["image", "file"].map((type) => ({ type, props: { url: SVG } }));
   ann.editor.replaceBlocks(ann.editor.document, blocks);
   meet(...docs);
   await sleep(0);
-  assert.deepEqual(bob.editor.document.slice(0, blocks.length).map(({ props }) => props.url), [SVG, "", ""]);
+  assert.deepEqual(bob.editor.document.slice(0, blocks.length).map(({ props }) => props.url), [SVG, ""]);
   assert.equal(bob.view.dom.querySelector("img").getAttribute("src"), SVG);
   for (const { close } of [ann, bob]) close();
+});
+
+test("an image block in BlockNote's form gets no SVG if it has no preview, as it is then exported as a link", () => {
+  const toDOM = ({ attrs }) => ["div", { "data-content-type": "image", "data-file-block": "", "data-url": attrs.url, "data-show-preview": `${attrs.showPreview}` }];
+  const image = { attrs: { url: { default: "" }, showPreview: { default: true } }, toDOM };
+  const schema = new Schema({ nodes: { doc: { content: "(paragraph | image)+" }, paragraph: { content: "text*" }, image, text: {} } });
+  const { body } = replica(1).root;
+  body.assign([true, false].map((showPreview) => ({ content: [{ embed: { type: "image", url: SVG, showPreview } }] })));
+  assert.deepEqual(nodeOf(body, schema).children.map(({ attrs }) => attrs.url), [SVG, ""]);
 });
 
 test("Quill shows an SVG as an image, and not as a video", (context) => {

@@ -27,14 +27,12 @@ if (words.includes("hosts")) {
 }
 
 const scratch = mkdtempSync(join(tmpdir(), "crdt-times-"));
-// Node 20 has a WebSocket only with this flag.
-const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
 
 /** Runs a job, and prints its output in one piece. Returns the reasons if it has failed. */
 async function run({ name, file, flags, program, env }, nth) {
   const [start, times, output] = [performance.now(), join(scratch, `${nth}`), []];
   const reporters = ["--test-reporter=spec", "--test-reporter-destination=stdout", "--test-reporter=./test/times.mjs", `--test-reporter-destination=${times}`];
-  const args = program ?? [...flags, ...sockets, "--import=./test/watchdog.mjs", "--expose-gc", ...reporters, file];
+  const args = program ?? [...flags, "--import=./test/watchdog.mjs", "--expose-gc", ...reporters, file];
   appendFileSync(times, "");
   const child = spawn(process.execPath, args, { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "pipe"] });
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => output.push(bytes));

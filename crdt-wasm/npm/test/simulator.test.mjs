@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { CASES } from "./simulator/cases.mjs";
 import { FAULTS } from "./simulator/faults.mjs";
@@ -21,7 +21,7 @@ test("random stories keep every promise", async (context) => {
   const [reached, numRuns, end] = [new Set(), SHORT ? 25 : 200, performance.now() + 1_000 * Number(SIM_SECONDS ?? 0)];
   const first = Number(SIM_SEED ?? process.env.SEED ?? (SIM_SECONDS ? Date.now() % 2 ** 30 : 1));
   let seed = first;
-  do await fc.assert(fc.asyncProperty(stories, (story) => holds(story, reached)), { seed: seed++, numRuns, includeErrorInReport: true });
+  do await fc.assert(fc.property(stories, (story) => holds(story, reached)), { seed: seed++, numRuns, includeErrorInReport: true });
   while (performance.now() < end);
   context.diagnostic(`${numRuns * (seed - first)} stories, from seed ${first} on`);
   const rare = SHORT ? [] : [...LISTENERS.map((name) => `inside ${name}`), "server refused"];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SEED } from "./chance.mjs";
 
@@ -117,7 +117,7 @@ function join(first, ...others) {
 for (const { Type, calls, check } of SPECIFICATIONS) {
   const histories = anyHistory(calls);
 
-  test(`merging ${Type.name} is idempotent, commutative and associative`, () => {
+  test(`merging ${Type.name} is idempotent, commutative and associative`, async () => {
     let differing = 0;
     const laws = fc.property(histories, (history) => {
       const [a, b, c] = play(Type, history).sites.map(({ replica }) => replica);
@@ -127,26 +127,26 @@ for (const { Type, calls, check } of SPECIFICATIONS) {
       assert.deepEqual(join(join(a, b), c).encode(), join(a, join(b, c)).encode());
       if (a.clone().merge(b) || b.clone().merge(a)) differing++;
     });
-    fc.assert(laws, RUNS);
+    await fc.assert(laws, RUNS);
     assert.ok(differing > RUNS.numRuns / 2, "most histories end with replicas that differ");
   });
 
-  test(`the deltas of ${Type.name} give the merged state, in any order and twice`, () => {
+  test(`the deltas of ${Type.name} give the merged state, in any order and twice`, async () => {
     const laws = fc.property(histories, fc.gen(), (history, draw) => {
       const { sites, edits } = play(Type, history);
       const twice = edits.flatMap(({ delta }) => [delta, delta.encode()]);
       const shuffled = draw(fc.shuffledSubarray, twice, { minLength: twice.length });
       assert.deepEqual(join(new Type(), ...shuffled).encode(), join(...sites.map(({ replica }) => replica)).encode());
     });
-    fc.assert(laws, RUNS);
+    await fc.assert(laws, RUNS);
   });
 
-  test(`${Type.name} holds what its specification says`, () => {
+  test(`${Type.name} holds what its specification says`, async () => {
     const specification = fc.property(histories, (history) => {
       const { sites, edits } = play(Type, history);
       for (const { replica, seen } of sites) check(replica, [...seen]);
       check(join(...sites.map(({ replica }) => replica)), edits);
     });
-    fc.assert(specification, RUNS);
+    await fc.assert(specification, RUNS);
   });
 }

@@ -8,7 +8,6 @@
 import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { messagePort, webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
-import WebSocket from "ws";
 
 const schema = {
   apples: t.pnCounter(),
@@ -31,7 +30,7 @@ sell(phone, 3);
 sell(till, 1);
 
 if (relay) {
-  for (const doc of [till, phone]) connect(doc, webSocket(relay, { open: (url, protocols) => new WebSocket(url, protocols) }));
+  for (const doc of [till, phone]) connect(doc, webSocket(relay));
 } else {
   const { port1, port2 } = new MessageChannel();
   connect(till, messagePort(port1));

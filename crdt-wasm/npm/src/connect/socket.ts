@@ -27,7 +27,7 @@ const ERROR_MS = 100;
 /** Listens for the end of a socket. Returns how to close it, after which nothing more is heard of it. */
 export function watch(socket: WebSocketLike, ended: Ended): () => void {
   let hush = () => {};
-  // Browsers say afterwards that it was closed, and with which code. Node 22 says no more where a connection is refused.
+  // Browsers say afterwards that it was closed, and with which code. Some runtimes say no more where a connection is refused.
   socket.onerror = (event: { error?: unknown; message?: string }) => {
     hush();
     hush = later(() => ended(undefined, event.error ?? new Error(event.message || "the connection failed")), ERROR_MS);

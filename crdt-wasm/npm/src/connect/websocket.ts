@@ -11,7 +11,6 @@ export type { WebSocketLike };
 
 type Constructor = new (url: string, protocols: string[]) => WebSocketLike;
 declare const WebSocket: Constructor | undefined;
-declare const process: { cwd(): string; getBuiltinModule?(name: string): any } | undefined;
 declare function addEventListener(type: string, listener: () => void): void;
 declare function removeEventListener(type: string, listener: () => void): void;
 declare const document: { readonly visibilityState: string } | undefined;
@@ -19,8 +18,8 @@ declare const document: { readonly visibilityState: string } | undefined;
 /** Options of {@link webSocket}. */
 export interface WebSocketOptions {
   /**
-   * Opens a socket instead of the platform's `WebSocket`. Node has a `WebSocket` from version 22 on; before that, the package
-   * `ws` is used if it is installed. Pass another one like this: `(url, protocols) => new WS(url, protocols)`.
+   * Opens a socket instead of the platform's `WebSocket`. For example, that of the package `ws` can send headers:
+   * `(url, protocols) => new WS(url, protocols, { headers })`.
    */
   open?: (url: string, protocols: string[]) => WebSocketLike;
   /**
@@ -75,10 +74,10 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  * A fixed token that has expired (code 4002 before any frame) is `refused`, too.
  * After code 1009 (message too big), shorter messages are sent.
  *
- * @throws `PLATFORM` if there is no `WebSocket`, `open` is not given, and the package `ws` is not installed.
+ * @throws `PLATFORM` if there is no `WebSocket`, and `open` is not given.
  */
 export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
-  const maker = options.open ?? findWebSocket();
+  const maker = options.open ?? platformWebSocket();
   const make = options.open ?? openOf(maker as Constructor);
   const open = (protocols: string[]) => make(url, protocols);
   const dialer = (options.share ?? !options.open) ? Dialer.of(maker, url, open) : new Dialer(open, false);
@@ -175,16 +174,9 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
   };
 }
 
-/** That of the platform, or of the package `ws`. It is looked up where the program runs, so that no bundler takes it in. */
-function findWebSocket(): Constructor {
+function platformWebSocket(): Constructor {
   if (typeof WebSocket !== "undefined") return WebSocket;
-  try {
-    if (typeof process === "undefined") throw new Error("this is not Node");
-    return process.getBuiltinModule?.("node:module").createRequire(`${process.cwd()}/`)("ws");
-  } catch (cause) {
-    const message = "there is no WebSocket here: install the package ws, or pass { open: (url, protocols) => new WS(url, protocols) }";
-    throw new CrdtError("PLATFORM", message, { cause });
-  }
+  throw new CrdtError("PLATFORM", "there is no WebSocket here: pass { open: (url, protocols) => socket } to webSocket");
 }
 
 function openOf(Socket: Constructor): (url: string, protocols: string[]) => WebSocketLike {

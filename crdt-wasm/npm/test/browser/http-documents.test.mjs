@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SEED } from "../chance.mjs";
 import { until } from "../wait.mjs";
@@ -44,7 +44,7 @@ test("a patch and a client write random data of all types over each other, and e
     add({ wholeList: { struct: { field: type } } }, fc.array(fc.record({ field: value }), some));
   }
   const { doc } = relay.client("all", each(schema, typeOf));
-  for (const [round, value] of plain(fc.sample(fc.record(values), { seed: 1 + SEED, numRuns: process.env.SHORT ? 6 : 30 })).entries()) {
+  for (const [round, value] of plain(await fc.sample(fc.record(values), { seed: 1 + SEED, numRuns: process.env.SHORT ? 6 : 30 })).entries()) {
     const session = doc.session();
     if (round % 3 === 1) await session.edit(() => doc.assign(value), { within: 5_000 });
     else assert.equal((await relay.patch("all", schema, [{ op: "set", path: [], value }])).detail, undefined);
@@ -166,7 +166,7 @@ test("random operations are taken or refused, and the client, the relay and its 
   const one = (names, more) => fc.record({ op: fc.constantFrom(...names.split(" ")), path, ...more });
   const ops = fc.oneof(one("set", { value }), one("increment add discard test", { value }), one("insert splice", { at, value }), one("move", { from: at, to: at }), one("remove"));
   const seen = new Set();
-  for (const some of fc.sample(ops, { seed: 1 + SEED, numRuns: process.env.SHORT ? 150 : 2_000 })) seen.add((await relay.patch("a", schema, [some])).status);
+  for (const some of await fc.sample(ops, { seed: 1 + SEED, numRuns: process.env.SHORT ? 150 : 2_000 })) seen.add((await relay.patch("a", schema, [some])).status);
   assert.deepEqual([...seen].sort(), [200, 400, 409, 422]);
   await relay.restart();
   const copy = createDoc({ schema: each(schema, typeOf) });

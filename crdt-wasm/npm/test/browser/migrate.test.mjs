@@ -6,7 +6,6 @@ import { migrate, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
-import WebSocket from "ws";
 
 import { until } from "../wait.mjs";
 import { API, startApi } from "./http.mjs";
@@ -19,7 +18,7 @@ for (const newer of ["reader", "writer", "neither"]) {
   test(`a reader ends equal to the writers and can log out, if ${newer} has seen more`, async (context) => {
     const relay = await startRelay('[documents.plan]\ntokens = "write"\nreaders = "read"\n');
     context.after(relay.stop);
-    const start = (token) => openDocuments({ store: memoryStore(), server: webSocket(relay.url, { token, open: (url, protocols) => new WebSocket(url, protocols) }) });
+    const start = (token) => openDocuments({ store: memoryStore(), server: webSocket(relay.url, { token, share: false }) });
     const [old, writer, reader] = await Promise.all([start("write"), start("write"), start("read")]);
     context.after(() => Promise.all([old, writer, reader].map((documents) => documents.dispose())));
     async function visit(documents, schema, f) {

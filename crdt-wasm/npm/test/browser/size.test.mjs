@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
-import WebSocket from "ws";
 
 import { sleep, until } from "../wait.mjs";
 import { startRelay } from "./relay.mjs";
@@ -20,7 +19,7 @@ const QUIET = `[log]\nlevel = "error"\n`;
 const options = { documentId: "d", schema: { values: t.lwwMap(), marks: t.rwSet(), body: t.text() } };
 
 const valueOf = (key) => key.padStart(5).repeat(20_000);
-const link = (doc, relay) => connect(doc, webSocket(relay.url, { open: (url, protocols) => new WebSocket(url, protocols) }));
+const link = (doc, relay) => connect(doc, webSocket(relay.url, { share: false }));
 const status = (doc) => doc.status.snapshot();
 const synced = (doc) => until(() => status(doc).server === "synced", "it is synced", PATIENCE_MS);
 

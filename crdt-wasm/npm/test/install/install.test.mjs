@@ -73,7 +73,6 @@ test("from dist, where the npm package needs no Rust", async (t) => {
   const folder = project("dist", `crdt-sync = { path = "crdt-sync-${version}", features = ["websocket"] }\n[patch.crates-io]\ncrdt-core = { path = "crdt-core-${version}" }`);
   for (const name of ["core", "sync"]) run(folder, ["tar", "xzf", dist(`crdt-${name}-${version}.crate`)]);
   run(folder, printed("README.md", "npm install"), withoutRust);
-  run(folder, ["npm", "install", "ws"]);
   await editTogether(t, folder, dist("crdt-relay"));
 });
 
@@ -99,7 +98,6 @@ test("with pnpm, from dist and from a git URL", () => {
 
 test("from a git URL", async (t) => {
   const folder = project("git", "");
-  run(folder, ["npm", "install", "ws"]);
   run(folder, printed("docs/guides/installing.md", "npm install"));
   // The optimiser has had its turn in `dist`.
   const env = { ...process.env, CARGO_INSTALL_ROOT: folder, CARGO_PROFILE_RELEASE_OPT_LEVEL: "0", CARGO_PROFILE_RELEASE_DEBUG: "0" };

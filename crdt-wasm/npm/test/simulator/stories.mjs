@@ -1,5 +1,5 @@
 // Random stories, which fast-check shrinks when one fails. Each step is the name of a method of the world, and its arguments.
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { BROKEN, SOUND } from "./ports.mjs";
 import { ACTS, LISTENERS } from "./tab.mjs";

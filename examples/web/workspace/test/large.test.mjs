@@ -1,6 +1,5 @@
 // 1,000 pages, 2,000 paragraphs and 1,000 cards at a plain relay. The times that it prints include those of driving the browser.
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -14,12 +13,11 @@ import { startRelay } from "../../../../crdt-wasm/npm/test/browser/relay.mjs";
 import { startVite } from "./servers.mjs";
 import { startChromium, User } from "./user.mjs";
 
-const Socket = createRequire(new URL("../../../../crdt-wasm/npm/package.json", import.meta.url))("ws");
 const many = (length, make) => Array.from({ length }, (_, at) => make(at));
 
 async function fill(url) {
   const { pageSchema, workspaceSchema } = (await runnerImport(join(import.meta.dirname, "../src/data/schema.ts"))).module;
-  const documents = await openDocuments({ store: memoryStore(), server: webSocket(url, { open: (...given) => new Socket(...given) }) });
+  const documents = await openDocuments({ store: memoryStore(), server: webSocket(url, { share: false }) });
   const write = async (documentId, schema, data) => (await documents.open({ schema, documentId })).doc.assign(data);
   const page = (key, children = []) => ({ data: { key, title: `Page ${key}`, isBoard: key === "2" }, children });
   const column = (at) => ({ data: { title: `Column ${at}`, isColumn: true }, children: many(250, (card) => ({ data: { title: `Card ${at}.${card}` } })) });
