@@ -110,8 +110,7 @@ async function hydrated(context, initial, documents) {
 /** Documents that open a note only after `go()`. `titleOf` reads what their store has. */
 async function slowDocuments(context) {
   const [store, opened] = [memoryStore(), []];
-  let go;
-  const gate = new Promise((resolve) => (go = resolve));
+  const { promise: gate, resolve: go } = Promise.withResolvers();
   const documents = await openDocuments({ store, onOpen: (doc) => gate.then(() => opened.push(doc)) });
   context.after(async () => await act(() => (go(), documents.dispose())));
   async function titleOf() {

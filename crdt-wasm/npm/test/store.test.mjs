@@ -311,8 +311,7 @@ test("opening is given up at any step, at once, and nothing stays open", async (
   // A store that is as slow as is wanted, at the step that is wanted.
   for (const slow of ["open", "load"]) {
     const calls = [];
-    let release;
-    const gate = new Promise((resolve) => (release = resolve));
+    const { promise: gate, resolve: release } = Promise.withResolvers();
     const inner = memoryStore();
     const store = {
       async open(id) {

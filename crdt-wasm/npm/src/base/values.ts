@@ -78,7 +78,7 @@ function bad(what: string): CrdtError {
 /** @throws `BAD_VALUE` for half a surrogate pair. */
 export function checkText(text: string): string {
   // Different halves would all be written as the same replacement character.
-  if (/\p{Surrogate}/u.test(text)) throw bad("text with half a surrogate pair: cut strings between whole characters");
+  if (!text.isWellFormed()) throw bad("text with half a surrogate pair: cut strings between whole characters");
   return text;
 }
 

@@ -1,4 +1,4 @@
-import { hex, type Reader, unhex, utf8 } from "../base/bytes.js";
+import { type Reader, unhex, utf8 } from "../base/bytes.js";
 import type { Core } from "../fields/core.js";
 import { CrdtError } from "../base/errors.js";
 import type { BoundedCounter } from "../fields/counter.js";
@@ -164,7 +164,7 @@ export class Asks {
   /** The answer to a call. */
   answered(from: Reader): void {
     const [call, end, parts, since] = [from.float(), from.byte() as End, from.byte(), from.float()];
-    const by = Array.from({ length: from.u32() }, () => hex(from.raw(16)));
+    const by = Array.from({ length: from.u32() }, () => from.raw(16).toHex());
     const rights = end === End.Rights ? ([from.float(), from.float()] as const) : ([0, 0] as const);
     const got = [true, parts & 1, end === End.Here && by.length > 0, parts & 2, parts & 4, parts & 8];
     const names = ["eventual", "session", "quorum", "committed", "stable", "linearizable"] as const;

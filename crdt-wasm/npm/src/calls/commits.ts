@@ -26,8 +26,8 @@ export class Commits {
       note?.(seen.token);
     };
     const before = this.#last;
-    let done: (after: unknown) => void;
-    this.#last = new Promise((resolve) => (done = resolve));
+    const { promise, resolve: done } = Promise.withResolvers<unknown>();
+    this.#last = promise;
     return this.#ready(token, options, before)
       .then((by) => this.#decide(f, by, show))
       .finally(() => done(before));

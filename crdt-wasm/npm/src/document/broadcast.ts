@@ -1,4 +1,3 @@
-import { hex } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { later, randomBytes } from "../base/host.js";
 import type { Hub, Port } from "./port.js";
@@ -46,7 +45,7 @@ export function broadcast(): Hub {
     start(documentId, host) {
       const channel = new BroadcastChannel(`crdt:${documentId}`);
       // Drawn at each start and never kept: a tab may be duplicated with all it keeps.
-      const me = hex(randomBytes(12));
+      const me = randomBytes(12).toHex();
       const others = new Map<string, (frame: Uint8Array | null) => void>();
       /** Those that have announced themselves, and wait for the answer. */
       const arriving = new Set<string>();

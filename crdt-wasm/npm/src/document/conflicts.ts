@@ -1,5 +1,5 @@
 // Edits that concurrent ones have hidden.
-import { type Bytes, hex, isBytes, type Reader, Writer } from "../base/bytes.js";
+import { type Bytes, isBytes, type Reader, Writer } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Path } from "../base/field.js";
 import { attempt, soon } from "../base/host.js";
@@ -76,8 +76,8 @@ export class Conflicts {
     if (watch !== Watch.AsBefore) this.#isUntyped = watch === Watch.Untyped;
     const [{ unheard = [], heard = [] } = {}, edits] = [this.stored, new Writer(Infinity)];
     for (const edit of [...unheard, ...heard]) edits.block(edit);
-    const [all, old] = [this.read(answerOf(seam.conflicts(this.core.doc, watch, edits.done()))), new Set(heard.map(hex))];
-    return all.filter((conflict) => old.size === 0 || held.has(conflict) || wholeFields.has(conflict.edit) || !old.has(hex(conflict.edit)));
+    const [all, old] = [this.read(answerOf(seam.conflicts(this.core.doc, watch, edits.done()))), new Set(heard.map((edit) => edit.toHex()))];
+    return all.filter((conflict) => old.size === 0 || held.has(conflict) || wholeFields.has(conflict.edit) || !old.has(conflict.edit.toHex()));
   }
 
   listen(listener: (conflict: Conflict) => void): () => void {
@@ -137,7 +137,7 @@ export class Conflicts {
     return Array.from({ length: from.u32() }, () => {
       const [kind = "overruled", [path, type]] = [KINDS[from.byte()], named(this.core.root.type, readPath(from).map(({ value }) => value))];
       const [written, shown] = [0, 1].map(() => readData(from, kind === "overruled" || kind === "removed" ? type : undefined));
-      const [replica, local] = [hex(from.raw(16)), from.byte() === 1];
+      const [replica, local] = [from.raw(16).toHex(), from.byte() === 1];
       const [author, by] = [readValue(from), readValue(from)].map((user) => (typeof user === "string" ? user : undefined));
       const conflict = Object.freeze({ kind, path, written, shown, replica, local, author, by, edit: from.ownBlock() });
       if (from.byte() === 1) held.add(conflict);

@@ -1,4 +1,4 @@
-import { type Bytes, hex, isBytes, utf8 } from "../base/bytes.js";
+import { type Bytes, isBytes, utf8 } from "../base/bytes.js";
 import type { Batch } from "../fields/change.js";
 import { broadcast, canBroadcast, isBroadcast } from "./broadcast.js";
 import type { Conflict } from "./conflicts.js";
@@ -411,7 +411,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
       for (; count > 0; count--) (all[replica()] ??= []).push([from.float(), from.float()]);
       return all;
     };
-    const id = () => hex(from.raw(16));
+    const id = () => from.raw(16).toHex();
     const seen = runs(from.u32(), id);
     const peers = Array.from({ length: from.u32() }, () => ({ replica: id(), has: runs(from.u32(), id) }));
     const bytes = { sent: from.float(), received: from.float() };
@@ -674,5 +674,5 @@ function scopeOf(documentId: string): Uint8Array {
 
 /** Returns a random `documentId` for a new document. */
 export function newDocumentId(): string {
-  return hex(randomBytes(16));
+  return randomBytes(16).toHex();
 }

@@ -1,4 +1,4 @@
-import { hex, type Reader } from "../base/bytes.js";
+import { type Reader } from "../base/bytes.js";
 
 /** Whether a replica can do its work; see {@link Doc.health}. */
 export interface Health {
@@ -35,7 +35,7 @@ export interface Health {
 /** @internal */
 export function readHealth(from: Reader, isStalled: boolean, hasCaughtUp: boolean): Health {
   const [isReplicaWell, takesEdits, violations] = [from.byte() === 1, from.byte() === 1, from.float()];
-  const linked = Array.from({ length: from.u32() }, () => hex(from.raw(16)));
+  const linked = Array.from({ length: from.u32() }, () => from.raw(16).toHex());
   const known = (ms: number) => (ms < 0 ? null : ms);
   const voters = from.done ? null : { votes: from.byte() === 1, reached: from.u32(), majority: from.u32(), ageMs: known(from.float()) };
   const isWell = isReplicaWell && takesEdits && !isStalled;

@@ -3,7 +3,7 @@
 // Every id that has edited stays in the document's version for ever, so ids are reused where that is safe. `kind` says
 // which of the three it is: "ephemeral", "stored" or "home". A store that may come from a backup gives a new id, and
 // lists those that it has replaced as *earlier* ids. The *machine* is the replica in wasm, called through `seam`.
-import { hex, unhex } from "../base/bytes.js";
+import { unhex } from "../base/bytes.js";
 import { attempt, randomBytes, steady } from "../base/host.js";
 import type { WasmDoc } from "../ffi/doc.js";
 import type { Move } from "../ffi/moves.js";
@@ -82,7 +82,7 @@ export class WriterIdentity {
     if (!this.#lent) return;
     const { id, next } = this.#lent;
     if (this.#isUnused) {
-      if (this.#lastCounters(hex(id))[0] < next - 1) return;
+      if (this.#lastCounters(id.toHex())[0] < next - 1) return;
       this.#machine.adopt(id, next);
       this.#machine.wake();
       [this.kind, this.made] = ["home", next - 1];
@@ -174,7 +174,7 @@ export class WriterIdentity {
     const upTo = () => {
       let end = 0;
       for (let runs = from.u32(); runs > 0; runs--) {
-        const isOfId = hex(from.raw(16)) === id;
+        const isOfId = from.raw(16).toHex() === id;
         const [first, last] = [from.float(), from.float()];
         if (isOfId && first === 1) end = last;
       }
@@ -186,7 +186,7 @@ export class WriterIdentity {
     let elsewhere = 0;
     for (let peers = from.u32(); peers > 0; peers--) {
       // Each peer's set follows its id. A peer that writes under this very id is no other replica.
-      const isOther = hex(from.raw(16)) !== id;
+      const isOther = from.raw(16).toHex() !== id;
       const has = upTo();
       if (isOther) elsewhere = Math.max(elsewhere, has);
     }

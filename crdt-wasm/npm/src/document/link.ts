@@ -1,4 +1,4 @@
-import { type Bytes, hex, type Reader } from "../base/bytes.js";
+import { type Bytes, type Reader } from "../base/bytes.js";
 import { isBroadcast } from "./broadcast.js";
 import { DELETED, type Hub, isHub, type Port, reasonOf } from "./port.js";
 import type { Doc } from "./doc.js";
@@ -340,7 +340,7 @@ export class Links {
   happened(what: Happened, from: Reader): boolean {
     switch (what) {
       case Happened.PeerOpened:
-        this.#note(from.u32(), { peer: hex(from.raw(16)) });
+        this.#note(from.u32(), { peer: from.raw(16).toHex() });
         return true;
       case Happened.Repaired: {
         const number = from.u32();

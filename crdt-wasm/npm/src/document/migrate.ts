@@ -1,5 +1,5 @@
 // Fills new fields from old ones. crdt-core decides when, and which result stays.
-import { type Bytes, hex, utf8, Writer } from "../base/bytes.js";
+import { type Bytes, utf8, Writer } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { idsOfSnapshots } from "../fields/order.js";
 import { shapeOf } from "../fields/plain/write.js";
@@ -164,7 +164,7 @@ export class Runner {
     }
     if (inside.core.closed) return wrote;
     const [known, told, answer] = [this.#removedResults, this.#missed, this.ask(MigrationQuery.Missed)];
-    [this.#digest, this.#removedResults, this.#missed] = [this.#nextDigest(), this.#need().removedResults, hex(answer)];
+    [this.#digest, this.#removedResults, this.#missed] = [this.#nextDigest(), this.#need().removedResults, answer.toHex()];
     const notices: object[] = this.#grew ? replaced.map((data) => ({ replaced: data })) : [];
     if (notices.length === 0 && this.#removedResults > known) notices.push({});
     const missed = answerOf(answer);
@@ -193,7 +193,7 @@ export class Runner {
   #nextDigest(): string {
     const known = this.#seen;
     this.#seen = bytesOf(seam.version(this.doc.inside.core.doc));
-    return hex(this.ask(MigrationQuery.Digest, known ?? this.#seen));
+    return this.ask(MigrationQuery.Digest, known ?? this.#seen).toHex();
   }
 
   #need() {

@@ -1,4 +1,3 @@
-import { hex } from "../base/bytes.js";
 import type { Doc } from "./doc.js";
 import type { Field } from "../base/field.js";
 import { later, randomBytes, steady } from "../base/host.js";
@@ -59,7 +58,7 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
   const links = linksOf(doc.inside);
   const timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
   // One run of one page: a page that was loaded again starts anew.
-  const run = hex(randomBytes(8));
+  const run = randomBytes(8).toHex();
   const others = new Map<string, Other<P>>();
   const listeners = new Listeners<[]>();
   let state: P | undefined;
@@ -190,5 +189,5 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
 }
 
 function equal(left: Value, right: Value): boolean {
-  return hex(encodeValue(left)) === hex(encodeValue(right));
+  return encodeValue(left).toHex() === encodeValue(right).toHex();
 }

@@ -3,7 +3,7 @@
 //
 // The machine is the document in the wasm, the core has its field objects, and the keeper writes to its store. A ticket
 // numbers a write to the store. A notice is an event for `onNotice`.
-import { type Bytes, hex, type Reader, unhex, Writer } from "../base/bytes.js";
+import { type Bytes, type Reader, unhex, Writer } from "../base/bytes.js";
 import { Deferred } from "../base/deferred.js";
 import { CrdtError } from "../base/errors.js";
 import { soon, steady } from "../base/host.js";
@@ -221,14 +221,14 @@ export class DocRuntime implements Outputs {
         this.identity.replace();
         break;
       case Happened.Equivocation:
-        this.notices.tell({ kind: "duplicateId", replica: hex(from.raw(16)), counter: from.float() });
+        this.notices.tell({ kind: "duplicateId", replica: from.raw(16).toHex(), counter: from.float() });
         break;
       case Happened.Diverged:
         from.u32();
         this.notices.tell({ kind: "diverged" });
         break;
       case Happened.Skewed: {
-        const replica = hex(from.raw(16));
+        const replica = from.raw(16).toHex();
         this.notices.tell({ kind: "clockSkew", replica, aheadMs: from.float() }, replica);
         break;
       }

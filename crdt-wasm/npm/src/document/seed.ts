@@ -1,5 +1,5 @@
 // Content for new documents. Its bytes name no document, so any document takes them.
-import { type Bytes, hex, utf8 } from "../base/bytes.js";
+import { type Bytes, utf8 } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Base } from "../fields/base.js";
 import { type Data, hasKind, type Schema } from "../fields/schema.js";
@@ -60,7 +60,7 @@ function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
   }));
 }
 
-const seedWriter = (draft: Bytes): Uint8Array => answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES);
+const seedWriter = (draft: Bytes): Uint8Array => answerOf(seam.scope_of(utf8(draft.toHex()))).raw(16).slice().fill(0, 0, LOW_BYTES);
 
 /** @internal The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
 export function written(schema: Schema, around: Bytes | undefined, write: Part["write"], writerOf = seedWriter): Bytes {

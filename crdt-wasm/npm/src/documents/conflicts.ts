@@ -3,7 +3,7 @@
 //
 // The catalog is the document that lists all others. Its entry for a document has the encoded edit of each conflict, in
 // one of two sets: `heard` once a listener has got it, and `unheard` before. Large edits lie in a list beside each set.
-import { type Bytes, hex, Writer } from "../base/bytes.js";
+import { type Bytes, Writer } from "../base/bytes.js";
 import { attempt } from "../base/host.js";
 import { type Conflict, type StoredConflicts, wholeFields } from "../document/conflicts.js";
 import type { StoredDoc } from "../document/doc.js";
@@ -44,11 +44,12 @@ function insert(entry: Entry, set: SetName, edit: Bytes): void {
 
 /** Removes these edits from a set, whether they are stored whole or in pieces. */
 function remove(entry: Entry, set: SetName, edits: readonly Bytes[]): void {
-  const toRemove = new Set(edits.map(hex));
+  const toRemove = new Set(edits.map((edit) => edit.toHex()));
   const large = largeEdits(entry, set);
-  for (const edit of entry[set].snapshot()) if (toRemove.has(hex(edit))) entry[set].delete(edit);
+  for (const edit of entry[set].snapshot()) if (toRemove.has(edit.toHex())) entry[set].delete(edit);
   // Go from the back, so that a removal shifts no index that is still needed.
-  for (const [at, edit] of [...large.entries()].reverse()) if (toRemove.has(hex(edit))) entry[`${set}Large`].remove(at);
+  for (const [at, edit] of [...large.entries()].reverse())
+    if (toRemove.has(edit.toHex())) entry[`${set}Large`].remove(at);
 }
 
 export class CatalogConflicts implements StoredConflicts {
@@ -71,7 +72,7 @@ export class CatalogConflicts implements StoredConflicts {
   }
 
   add(edit: Bytes, to: SetName): void {
-    if (this.#deleted.has(hex(edit))) return;
+    if (this.#deleted.has(edit.toHex())) return;
     const isWhole = wholeFields.has(edit);
     this.#change((entry) => {
       entry.isUsed.enable();
@@ -83,7 +84,7 @@ export class CatalogConflicts implements StoredConflicts {
 
   delete(edit: Bytes): void {
     if (this.heard.length + this.unheard.length === 0) return;
-    this.#deleted.add(hex(edit));
+    this.#deleted.add(edit.toHex());
     this.#change((entry) => SETS.forEach((set) => remove(entry, set, [edit])));
   }
 

@@ -75,8 +75,8 @@ export class Shared {
 
   handle(): DocHandle<Schema> {
     const { doc } = this;
-    let end!: () => void;
-    const closed = new Promise<void>((resolve) => this.#handles.add((end = resolve)));
+    const { promise: closed, resolve: end } = Promise.withResolvers<void>();
+    this.#handles.add(end);
     return {
       doc,
       closed,

@@ -6,8 +6,7 @@ export class Turns {
   take<R>(documentId: string, job: (wanted: Promise<void>) => Promise<R>): Promise<R> {
     const before = this.#last.get(documentId);
     before?.hurry();
-    let hurry!: () => void;
-    const wanted = new Promise<void>((resolve) => (hurry = resolve));
+    const { promise: wanted, resolve: hurry } = Promise.withResolvers<void>();
     const result = Promise.resolve(before?.done).then(() => job(wanted));
     const done: Promise<unknown> = Promise.allSettled([result]).then(() => this.#last.get(documentId)?.done === done && this.#last.delete(documentId));
     this.#last.set(documentId, { done, hurry });

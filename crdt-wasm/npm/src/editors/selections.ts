@@ -1,4 +1,3 @@
-import { hex } from "../base/bytes.js";
 import type { Selection } from "./pieces.js";
 import { CrdtError } from "../base/errors.js";
 import type { TextField } from "../fields/text.js";
@@ -97,7 +96,7 @@ export class Selections {
 
   #set(more: Shown): true {
     const next = { ...this.#user, ...more };
-    const state = hex(encodeValue(next));
+    const state = encodeValue(next).toHex();
     if (shown.get(this.#presence)?.state !== state) this.#presence.set(next);
     shown.set(this.#presence, { by: this, state });
     return true;

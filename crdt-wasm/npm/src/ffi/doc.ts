@@ -1,5 +1,5 @@
 import { Alarm } from "../base/alarm.js";
-import { type Bytes, hex, Reader } from "../base/bytes.js";
+import { type Bytes, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { randomBytes, soon, steady, type Weak, weak } from "../base/host.js";
 import type { Loaded } from "../store/load.js";
@@ -209,7 +209,7 @@ export class WasmDoc {
   /** Under which id it writes. */
   get replica(): string {
     this.check();
-    return (this.#replica ??= hex(answerOf(seam.replica(this.doc)).raw(16)));
+    return (this.#replica ??= answerOf(seam.replica(this.doc)).raw(16).toHex());
   }
 
   /** It has taken another id by itself. */

@@ -1,4 +1,4 @@
-import { hex, type Reader } from "../base/bytes.js";
+import { type Reader } from "../base/bytes.js";
 
 /** Unsent edits have moved to another id, where they are counted from 1. */
 export interface Move {
@@ -9,7 +9,7 @@ export interface Move {
 }
 
 export function readMove(from: Reader): Move {
-  return { from: hex(from.raw(16)), first: from.float(), to: hex(from.raw(16)), count: from.float() };
+  return { from: from.raw(16).toHex(), first: from.float(), to: from.raw(16).toHex(), count: from.float() };
 }
 
 /** The id of a list item after a move. */

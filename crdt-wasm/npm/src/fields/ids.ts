@@ -1,5 +1,5 @@
 // The id of an item of a list is `writer:counter`. In bytes it is 16 of the writer, and the counter as a float.
-import { hex, type Reader, unhex, Writer } from "../base/bytes.js";
+import { type Reader, unhex, Writer } from "../base/bytes.js";
 
 /** The writer that was converted last. Most items have that of their neighbour. */
 let writer = { bytes: new Uint8Array(16), prefix: `${"0".repeat(32)}:` };
@@ -11,7 +11,7 @@ export const counterOf = (id: string): number => Number(id.slice(33));
 export function readId(from: Reader): string {
   if (!from.takes(writer.bytes)) {
     const bytes = from.raw(16).slice();
-    writer = { bytes, prefix: `${hex(bytes)}:` };
+    writer = { bytes, prefix: `${bytes.toHex()}:` };
   }
   return writer.prefix + from.float();
 }

@@ -30,9 +30,6 @@ export function layoutOf(struct: AnyType): Layout {
   return layouts.get(struct) ?? makeLayout(struct);
 }
 
-/** Replaces half a surrogate pair by U+FFFD, as storing the name in UTF-8 does. */
-const wellFormed = (name: string): string => name.replace(/\p{Surrogate}/gu, "\ufffd");
-
 /** Encodes the stored name of each field, sorts the fields by those names, and caches the result. */
 function makeLayout(struct: AnyType): Layout {
   const byName = new Map<string, Part>();
@@ -41,14 +38,15 @@ function makeLayout(struct: AnyType): Layout {
     const stored = type.key ?? name;
     const key = utf8(stored);
 
-    const encodedKey = encodeValue(wellFormed(stored));
+    // UTF-8 stores half a surrogate pair as U+FFFD, so the value and the order of the name do so, too.
+    const encodedKey = encodeValue(stored.toWellFormed());
     const part = { name, type, key, encodedKey, rowHead: Uint8Array.of(...encodedKey, tagOf(type)) };
     byName.set(name, part);
     byKey.set(stored, part);
   }
 
   const sorted = [...byKey]
-    .sort(([one], [other]) => byCodePoint(wellFormed(one), wellFormed(other)))
+    .sort(([one], [other]) => byCodePoint(one.toWellFormed(), other.toWellFormed()))
     .map(([, part]) => part);
   const layout = { byName, byKey, sorted };
   layouts.set(struct, layout);

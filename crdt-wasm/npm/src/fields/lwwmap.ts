@@ -24,7 +24,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   get(key: string): T | undefined {
     if (!this.core.shadow) return this.#all.get(key);
     // After its first edit, a commit has a cache of its own. To fill that would read the whole map, so this reads one key.
-    if (typeof key !== "string" || /\p{Cs}/u.test(key) || !this.has(key)) return undefined;
+    if (typeof key !== "string" || !key.isWellFormed() || !this.has(key)) return undefined;
     const path = new Writer(Infinity);
     path.byte(1);
     path.byte(StepType.Key);

@@ -6,7 +6,6 @@
 // - A fill is a group of new items or keys that were written at once. Its rows are their encoded data, which is decoded
 //   only when a listener reads the changes.
 // - A mirror is the last known content of a field of JSON. Comparing the field with it gives the changes.
-import { hex } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { once } from "../base/once.js";
 import { encodeValue, type Value } from "../base/values.js";
@@ -401,7 +400,7 @@ class ChangeCollector {
     if (after.index !== undefined)
       this.#pendingSteps.push([group, { action: "insert", index: after.index, id: item as string }]);
 
-    const key = hasItems(at) ? (item as string) : hex(encodeValue(item));
+    const key = hasItems(at) ? (item as string) : encodeValue(item).toHex();
     const was = group.items.get(key)?.[1] ?? before.tag === Observation.Present;
     group.items.set(key, [item, was, after.tag === Observation.Present]);
   }
@@ -498,7 +497,9 @@ function isVisibleChange(at: Base<unknown>, item: Value | undefined, { tag, numb
   // What remains is a register, whose values are compared by their bytes.
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
   return (
-    tag === Observation.Absent || tag === Observation.Crowded || hex(encodeValue(all)) === hex(encodeValue(values))
+    tag === Observation.Absent ||
+    tag === Observation.Crowded ||
+    encodeValue(all).toHex() === encodeValue(values).toHex()
   );
 }
 

@@ -53,7 +53,7 @@ export async function escapedName(root: string, entry: string): Promise<string |
 
 async function findEscaped(root: string, documentId: string): Promise<string | undefined> {
   // Such a name cannot be escaped.
-  if (/\p{Surrogate}/u.test(documentId)) return undefined;
+  if (!documentId.isWellFormed()) return undefined;
   const name = encodeURIComponent(documentId).replaceAll(".", "%2E").replaceAll("*", "%2A");
   const path = join(root, name);
   if (!existsSync(`${path}/`)) return undefined;

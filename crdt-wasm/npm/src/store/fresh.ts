@@ -1,7 +1,6 @@
-import { hex } from "../base/bytes.js";
 import { randomBytes } from "../base/host.js";
 
 /** A new id. If it replaces one as a precaution, it keeps the second half of that, and so its rights in bounded counters. */
 export function freshId(former?: string): string {
-  return former ? hex(randomBytes(8)) + former.slice(16) : hex(randomBytes(16));
+  return former ? randomBytes(8).toHex() + former.slice(16) : randomBytes(16).toHex();
 }

@@ -1,4 +1,4 @@
-import { hex, unhex } from "../base/bytes.js";
+import { unhex } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { freshId } from "./fresh.js";
 import { shareLastWrites } from "./leaving.js";
@@ -177,12 +177,12 @@ export function indexedDb(): Store {
             readAll(at(ROWS), (rows) => {
               let folded: Map<string, readonly [Uint8Array, Uint8Array]>;
               try {
-                folded = new Map(Array.from(splitRows(fold(packRows(rows))), (row) => [hex(row[0]), row]));
+                folded = new Map(Array.from(splitRows(fold(packRows(rows))), (row) => [row[0].toHex(), row]));
               } catch (error) {
                 return abort(error);
               }
               for (const [key, value] of folded.values()) at(ROWS).put(value, key);
-              for (const [key] of rows) if (!folded.has(hex(key))) at(ROWS).delete(key);
+              for (const [key] of rows) if (!folded.has(key.toHex())) at(ROWS).delete(key);
             });
           }) as Promise<void>,
         async close() {

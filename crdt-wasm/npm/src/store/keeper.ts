@@ -1,4 +1,4 @@
-import { type Bytes, hex, Reader } from "../base/bytes.js";
+import { type Bytes, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { messageOf } from "../base/foreign.js";
 import { attempt, later, steady } from "../base/host.js";
@@ -42,8 +42,8 @@ function byName(named: Map<string, Row>, piece: Uint8Array): Map<string, Row> {
   const from = new Reader(piece);
   for (let left = from.u32(); left > 0; left--) {
     const row: Row = [from.block(), from.block()];
-    const key = hex(row[0]);
-    named.set(key.startsWith(META) ? key + hex(row[1]) : key, row);
+    const key = row[0].toHex();
+    named.set(key.startsWith(META) ? key + row[1].toHex() : key, row);
   }
   return named;
 }

@@ -1,4 +1,3 @@
-import { hex } from "../base/bytes.js";
 import { randomBytes } from "../base/host.js";
 import { packRows, splitRows, type Kept, type Store } from "./store.js";
 
@@ -21,7 +20,7 @@ export function memoryStore(): Store {
       const id = document.free.pop() ?? randomBytes(16);
       const put = (piece: Uint8Array) => {
         if (documents.get(documentId) !== document) throw new Error("the document was deleted");
-        for (const row of splitRows(piece)) document.rows.set(hex(row[0]), row);
+        for (const row of splitRows(piece)) document.rows.set(row[0].toHex(), row);
       };
       const all = () => packRows([...document.rows.values()]);
       return {

@@ -1,4 +1,4 @@
-import { hex, Reader } from "../base/bytes.js";
+import { Reader } from "../base/bytes.js";
 import { readValue, type Value } from "../base/values.js";
 
 const ID_BYTES = 16;
@@ -8,7 +8,7 @@ export function readEntries<T extends Value>(bytes: Uint8Array): { readonly valu
   const from = new Reader(bytes);
   const entries = [];
   while (!from.done) {
-    const replica = hex(from.raw(ID_BYTES));
+    const replica = from.raw(ID_BYTES).toHex();
     const value = readValue(from) as T;
     entries.push(Object.freeze({ value, replica }));
   }

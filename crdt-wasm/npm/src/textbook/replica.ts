@@ -1,4 +1,4 @@
-import { type Bytes, hex, isBytes } from "../base/bytes.js";
+import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { randomBytes } from "../base/host.js";
 import { Delta } from "./delta.js";
@@ -18,14 +18,14 @@ export abstract class Replica<Snapshot> {
   readonly #type: string;
 
   /** The id under which this replica writes, as 32 hex digits. Each object draws a new one, and so does each copy. */
-  readonly replicaId: string = hex(randomBytes(16));
+  readonly replicaId: string = randomBytes(16).toHex();
 
   readonly #core: Core;
 
   /** @internal */
   constructor(type: string, Core: new (id: bigint, seed: bigint) => Core) {
     this.#type = type;
-    this.#core = new Core(BigInt(`0x${this.replicaId}`), BigInt(`0x${hex(randomBytes(8))}`));
+    this.#core = new Core(BigInt(`0x${this.replicaId}`), BigInt(`0x${randomBytes(8).toHex()}`));
   }
 
   /** Returns the current content as plain data, which later edits do not change. */

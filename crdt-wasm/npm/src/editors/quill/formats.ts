@@ -64,7 +64,7 @@ const hasSource = (type: unknown) => type === "image" || type === "video";
 
 export function storedInline(insert: string | Attrs, formats: Attrs): Inline {
   const marks = typeof formats.link === "string" ? { ...formats, link: { href: formats.link } } : formats;
-  if (typeof insert === "string") return { text: insert.replace(/\p{Surrogate}/gu, "\ufffd"), marks };
+  if (typeof insert === "string") return { text: insert.toWellFormed(), marks };
   const [type = "", value] = Object.entries(insert)[0] ?? [];
   const embed = present({ ...only(formats, (key) => OF_EMBEDS.includes(key)), type, [hasSource(type) ? "src" : "value"]: JSON.parse(JSON.stringify(value) ?? "null") });
   return { embed, marks: without(marks, ...OF_EMBEDS) };

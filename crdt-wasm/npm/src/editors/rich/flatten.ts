@@ -75,7 +75,7 @@ export function leavesOf(root: Node, start: number, from = -Infinity, to = Infin
 /** Text or an embed. A "\n" would start a block, so one inside of a block is stored as a line separator. */
 export function inlineOf(node: Node): Inline {
   const marks = storedMarks(node.marks);
-  if (node.isText) return { text: node.text!.replaceAll("\n", "\u2028").replace(/\p{Surrogate}/gu, "\ufffd"), marks };
+  if (node.isText) return { text: node.text!.replaceAll("\n", "\u2028").toWellFormed(), marks };
   const table = isTable(node.type) && (node.isInline ? { span: true } : { type: "table", ...ownType(node) });
   return { embed: { ...storedAttrs(node), type: node.type.name, ...table }, marks };
 }

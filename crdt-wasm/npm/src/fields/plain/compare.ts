@@ -11,14 +11,12 @@ function compare(...both: [unknown, unknown]): Reader {
   return answerOf(seam.compare(writer.to.done()));
 }
 
-/** An editor may hold half a surrogate pair. What replaces it has its length. */
-const wellFormed = (text: string) => text.replace(/\p{Surrogate}/gu, "\ufffd");
-
 /** The steps that turn one text into another, three for each change: what is kept before it, inserted and deleted. */
 export function splicesBetween(before: string, after: string): Splice[] {
   const splices: Splice[] = [];
   if (before === after) return splices;
-  for (let from = new Reader(compare(wellFormed(before), wellFormed(after)).block()), done = 0; !from.done; ) {
+  // An editor may hold half a surrogate pair. What replaces it has its length.
+  for (let from = new Reader(compare(before.toWellFormed(), after.toWellFormed()).block()), done = 0; !from.done; ) {
     const [at, gone, insert] = [from.varint(), from.varint(), from.text()];
     splices.push({ retain: at - done }, { insert }, { delete: gone });
     done = at + insert.length;

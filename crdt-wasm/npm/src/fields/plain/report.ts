@@ -1,7 +1,7 @@
 // Reports the conflicts of a form's save, which is an `assign` with a base. crdt-core plans the edits, and names each
 // loss: an edit made since the base that the save takes away. This reads the data at those places before and after the
 // save.
-import { type Bytes, hex, type Reader } from "../../base/bytes.js";
+import { type Bytes, type Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import type { Base } from "../base.js";
 import type { LwwMap } from "../lwwmap.js";
@@ -53,7 +53,7 @@ export class SaveReport {
     const value = readData(from);
     const path = this.#pathOf(steps);
     const [replica, local, user] =
-      from.byte() === 1 ? [hex(from.raw(16)), from.byte() === 1, readValue(from)] : ["", false];
+      from.byte() === 1 ? [from.raw(16).toHex(), from.byte() === 1, readValue(from)] : ["", false];
 
     // If rich texts follow, the loss counts only if one of them has gained something since the base.
     let isLost = from.done;

@@ -46,7 +46,7 @@ function draftOfText(base: Flow, now: Flow, blocks: readonly Block[]): Draft {
 
 export function checkedText(at: Spot, text: unknown): string {
   if (typeof text !== "string") throw at.expected("a string", text);
-  if (/\p{Surrogate}/u.test(text)) throw at.refusal("text with half a surrogate pair: cut strings between whole characters");
+  if (!text.isWellFormed()) throw at.refusal("text with half a surrogate pair: cut strings between whole characters");
   if (text.length > TEXT_MAX) throw at.refusal(`longer than ${TEXT_MAX} characters`, "TOO_LARGE");
   return text;
 }

@@ -1,6 +1,6 @@
 // A fill is a group of new items, nodes or keys that one edit has written into one container. Each of them is a row of
 // encoded data. This reads a fill from the report of a batch; `crdt-wasm/src/fill.rs` has the bytes.
-import { type Bytes, hex, Reader } from "../../base/bytes.js";
+import { type Bytes, Reader } from "../../base/bytes.js";
 import { readValue } from "../../base/values.js";
 import { StepType } from "../../ffi/tables.js";
 import { type RawStep, readPath } from "../plain/read.js";
@@ -50,7 +50,7 @@ export class Fill {
     this.isContent = from.byte() === 1;
     this.#tag = from.byte();
     this.index = from.u32();
-    this.#idPrefix = `${hex(from.raw(16))}:`;
+    this.#idPrefix = `${from.raw(16).toHex()}:`;
     this.#firstCounter = from.float();
     this.#rows = from.block();
     const starts = from.block();

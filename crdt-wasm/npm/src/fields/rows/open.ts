@@ -6,7 +6,7 @@
 //
 // Rows list the writes in their order, and name each place once. So an edit is gathered only if it adds something small to an empty
 // place in the newest item. For all others, the methods return false. The caller then makes the edit as usual, which ends the rows.
-import { type Bytes, hex, Writer } from "../../base/bytes.js";
+import { type Bytes, Writer } from "../../base/bytes.js";
 import { decodeValue, depthOf, isNested, writeScalar, writeValue } from "../../base/values.js";
 import type { Base } from "../base.js";
 import { type Layout, layoutOf, type Part } from "../layout.js";
@@ -125,7 +125,7 @@ export class OpenRows {
    * pair.
    */
   #writeString(value: unknown): boolean {
-    if (typeof value !== "string" || value.length > TEXT_LENGTH_MAX || /\p{Surrogate}/u.test(value)) return false;
+    if (typeof value !== "string" || value.length > TEXT_LENGTH_MAX || !value.isWellFormed()) return false;
     writeValue(value, this.#to, []);
     return true;
   }
@@ -145,7 +145,7 @@ export class OpenRows {
   addElement(container: Field, element: Uint8Array, value?: Uint8Array): boolean {
     if (!isSmallValue(element) || (value && !isSmallValue(value)) || !this.#beginEdit()) return false;
     const names = this.#enter(container)?.names;
-    if (!names || names.size === names.add(hex(element)).size) return false;
+    if (!names || names.size === names.add(element.toHex()).size) return false;
 
     this.#to.raw(element);
     if (value) this.#to.raw(value);
