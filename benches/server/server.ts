@@ -28,15 +28,16 @@ export async function listen(listener: Listener): Promise<number> {
 }
 
 export class Server {
+  readonly system: System;
+  readonly relay: string;
   port = 0;
   readonly #folder = mkdtempSync(join(tmpdir(), "crdt-bench-"));
   readonly #data = join(this.#folder, "data");
   #child?: ChildProcess;
 
-  constructor(
-    readonly system: System,
-    readonly relay: string,
-  ) {
+  constructor(system: System, relay: string) {
+    this.system = system;
+    this.relay = relay;
     mkdirSync(this.#data);
     process.on("exit", () => {
       this.#child?.kill("SIGKILL");

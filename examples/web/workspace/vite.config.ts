@@ -15,6 +15,8 @@ export default defineConfig({
   plugins: [listFiles],
   build: {
     rolldownOptions: {
+      // Libraries say "use client" for React's server components, and this app has none.
+      checks: { moduleLevelDirective: false },
       input: { index: "index.html", sw: "worker/sw.ts" },
       output: { entryFileNames: ({ name }) => (name === "sw" ? "sw.js" : "assets/[name]-[hash].js") },
     },
