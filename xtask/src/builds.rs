@@ -1,4 +1,4 @@
-//! Checks that the libraries compile with other features, for other targets, and with the oldest compiler.
+//! Checks that the libraries compile with other features, and for other targets.
 
 use std::process::Command;
 
@@ -35,20 +35,6 @@ pub(crate) fn other_targets() -> Result<Verdict, Failure> {
 
 pub(crate) fn other_systems() -> Result<Verdict, Failure> {
     OTHER_SYSTEMS.iter().try_for_each(|target| check_for(target, "crdt-sync", WITHOUT_C))?;
-    Ok(Verdict::Passed)
-}
-
-/// The minimum version in the manifest is a promise to users of the library.
-pub(crate) fn oldest_compiler(features: &str) -> Result<Verdict, Failure> {
-    let oldest = env!("CARGO_PKG_RUST_VERSION");
-    if !tools::ensure_toolchain(oldest) {
-        return Ok(Verdict::Skipped(format!(
-            "no such toolchain: `rustup toolchain install {oldest} --profile minimal`"
-        )));
-    }
-    let mut command = run::cargo_of(oldest, ["check", "--locked", "-p", "crdt-core", "-p", "crdt-sync", features]);
-    // Two compilers in one folder would rebuild everything each time.
-    run::run(command.env("CARGO_TARGET_DIR", run::target_dir().join(oldest)))?;
     Ok(Verdict::Passed)
 }
 

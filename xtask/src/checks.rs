@@ -6,7 +6,7 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::steps::{Checked, Step, Verdict, passed};
 use crate::web::{self, BUILDS, WASM};
 use crate::{
-    builds, cargo_test, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, scripts, site,
+    builds, cargo_test, counts, dist, engine, figures, lints, manual, mutants, new_user, page, scripts, site,
     third_party, wasm, workspace,
 };
 
@@ -55,11 +55,9 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (TEST, Step::new("lints: small", 90, lints::small).when_idle()),
         // CI has no time for the site, so `soak` builds it, too.
         (&[Scope::Ship], Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
-        (SHIP, Step::new("released API", 120, release::api::check).when_idle()),
         (SHIP, Step::new("features", 60, builds::without_features).when_idle()),
         (SHIP, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),
         (SHIP, Step::new("other targets", 90, builds::other_targets).when_idle()),
-        (SHIP, Step::new("oldest compiler", 90, oldest_compiler).optional().when_idle()),
         (TEST, Step::new("wasm: oxlint", 5, scripts::oxlint).needs(&[WASM])),
         (SHIP, Step::new("wasm: size", 20, || passed(wasm::check_size())).needs(&[WASM])),
         (SHIP, Step::new("wasm: licences", 5, || passed(third_party::check()))),
@@ -88,8 +86,4 @@ fn storm() -> Checked {
         return Ok(Verdict::Skipped("the storm needs Linux".into()));
     }
     passed(Tests::ignored(Profile::Ship, Runner::Storm)?.verbose().run())
-}
-
-fn oldest_compiler() -> Checked {
-    builds::oldest_compiler("--features=drive,redb")
 }

@@ -9,7 +9,7 @@ use crate::{fuzz, new_user, textbook, tools, wasm};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
-    for outside in ["benches", "benches/gossip", fuzz::PACKAGE, "xtask/api", "xtask/counts"] {
+    for outside in ["benches", "benches/gossip", fuzz::PACKAGE, "xtask/counts"] {
         run::run(&mut run::cargo(["fmt", "--check", "--manifest-path", &format!("{outside}/Cargo.toml")]))?;
     }
     // Programs of their own, so no crate's formatting reaches them.
@@ -31,9 +31,7 @@ pub(crate) fn small() -> Checked {
 
 /// Lints the programs outside the workspace, except the benches.
 pub(crate) fn tools() -> Checked {
-    for tool in ["api", "counts"] {
-        run::run(run::cargo_of_tool(tool, "clippy").args(["--", "-Dwarnings"]))?;
-    }
+    run::run(run::cargo_of_tool("counts", "clippy").args(["--", "-Dwarnings"]))?;
     // Without its default feature, libFuzzer is not compiled.
     passed(outside(fuzz::PACKAGE, "--no-default-features"))
 }

@@ -67,7 +67,7 @@ usage: cargo xtask COMMAND
   format                         format the TypeScript files that test checks: those that are newer than the formatter
   test [filter]                  before each commit: the Rust tests with all cases, the lints, and the npm package; it installs what
                                  it needs. With a filter, the steps whose name contains it
-  ship [filter]                  the optimised package, all browsers, real servers, released APIs
+  ship [filter]                  the optimised package, all browsers, real servers
   test --ship                    what CI runs: the steps of test and ship except the site, on the optimised package alone
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
@@ -93,8 +93,8 @@ usage: cargo xtask COMMAND
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it
   dist [npm]                     build the npm tarball, then the crates and the relay, into target/dist; npm: only the tarball
-  release check [filter]         before a release: installation, other runtimes and systems, all older releases (hours)
-  release add COMMIT             record the API and the stored data of a release, which test then holds each change to";
+  release check [filter]         before a release: installation, other runtimes and systems, counted costs (hours)
+  release add COMMIT             record the stored data of a release, which test then opens after each change";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();

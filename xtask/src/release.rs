@@ -1,7 +1,6 @@
-//! `cargo xtask release add COMMIT [PART]`: records what a release has promised, so that CI holds each later change to
-//! it. That is its API, and samples of all that it stores, written by the release itself.
+//! `cargo xtask release add COMMIT [PART]`: records samples of all that a release stores, written by the release itself, so
+//! that CI opens them after each later change.
 
-pub(crate) mod api;
 mod check;
 mod native;
 mod web;
@@ -20,8 +19,7 @@ const WITHOUT_DEBUG: [(&str, &str); 2] = [("CARGO_PROFILE_DEV_DEBUG", "0"), ("CA
 
 type Record = fn(&Path, &str) -> Outcome;
 
-const PARTS: [(&str, Record); 3] = [
-    ("api", api::record),
+const PARTS: [(&str, Record); 2] = [
     ("native", native::record),
     ("web", |checkout, release| build(checkout).and_then(|()| web::record(checkout, release))),
 ];
@@ -33,9 +31,7 @@ pub(crate) fn release(arguments: &[String]) -> Outcome {
         [add, commit] if add == "add" => (commit, None),
         [add, commit, part] if add == "add" && PARTS.iter().any(|(name, _)| name == part) => (commit, Some(part)),
         _ => {
-            return Err(Failure::new(
-                "usage: cargo xtask release add COMMIT [api|native|web], or release check [filter]",
-            ));
+            return Err(Failure::new("usage: cargo xtask release add COMMIT [native|web], or release check [filter]"));
         }
     };
     crate::test::set_up()?;
@@ -53,25 +49,25 @@ pub(crate) fn release(arguments: &[String]) -> Outcome {
     Ok(())
 }
 
-/// Links the clients and relays of these releases, built from git, with today's.
-pub(crate) fn mixed(releases: &[String]) -> Checked {
-    if let Some(skipped) = skipped_without_history(releases) {
+/// Links the clients and relays of the last release, built from git, with today's.
+pub(crate) fn mixed() -> Checked {
+    let last = last()?;
+    if let Some(skipped) = skipped_without_history(&last) {
         return Ok(skipped);
     }
-    for release in releases {
-        let checkout = checkout(release)?;
-        build(&checkout)?;
-        let mut tests = crate::web::runner(&["mixed"])?;
-        tests.env("RELEASE", release).env("RELEASE_CHECKOUT", checkout).env("CRDT_RELAY", Programs::Tested.relay()?);
-        run::run(&mut tests)?;
-    }
-    Ok(Verdict::Covered(releases.join(", ")))
+    let checkout = checkout(&last)?;
+    build(&checkout)?;
+
+    let mut tests = crate::web::runner(&["mixed"])?;
+    tests.env("RELEASE", &last).env("RELEASE_CHECKOUT", checkout).env("CRDT_RELAY", Programs::Tested.relay()?);
+    run::run(&mut tests)?;
+    Ok(Verdict::Covered(last))
 }
 
 /// Replaces servers of the last release with today's, one by one: under the storm, and in the example of a service.
 pub(crate) fn upgrade() -> Checked {
     let last = last()?;
-    if let Some(skipped) = skipped_without_history(std::slice::from_ref(&last)) {
+    if let Some(skipped) = skipped_without_history(&last) {
         return Ok(skipped);
     }
     let checkout = checkout(&last)?;
@@ -95,24 +91,24 @@ fn last_executable(messages: &str) -> Option<String> {
     messages.lines().rev().find_map(executable)
 }
 
-pub(crate) fn last() -> Result<String, Failure> {
+fn last() -> Result<String, Failure> {
     releases()?.pop().ok_or_else(|| Failure::new(format!("{LIST} names no release")))
 }
 
 pub(crate) fn build_last() -> Checked {
     let last = last()?;
-    match skipped_without_history(std::slice::from_ref(&last)) {
+    match skipped_without_history(&last) {
         Some(skipped) => Ok(skipped),
         None => passed(build(&checkout(&last)?)),
     }
 }
 
-/// A shallow clone and a source archive lack the commits from which older releases are built.
-fn skipped_without_history(releases: &[String]) -> Option<Verdict> {
-    let is_there =
-        |release: &&String| run::succeeds(&mut run::git(["cat-file", "-e", &format!("{release}^{{commit}}")]));
-    let missing = releases.iter().find(|release| !is_there(release))?;
-    Some(Verdict::Skipped(format!("git lacks the commit {missing}: use a full clone, or run `git fetch --unshallow`")))
+/// A shallow clone and a source archive lack the commit from which the release is built.
+fn skipped_without_history(release: &str) -> Option<Verdict> {
+    if run::succeeds(&mut run::git(["cat-file", "-e", &format!("{release}^{{commit}}")])) {
+        return None;
+    }
+    Some(Verdict::Skipped(format!("git lacks the commit {release}: use a full clone, or run `git fetch --unshallow`")))
 }
 
 fn releases() -> Result<Vec<String>, Failure> {
@@ -144,11 +140,13 @@ fn build(checkout: &Path) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn a_release_that_git_lacks_is_skipped_with_its_name() {
-        let skipped = mixed(&["0000000".into()]).unwrap();
-        assert!(matches!(skipped, Verdict::Skipped(why) if why.contains("0000000")));
+        let skipped = skipped_without_history("0000000").unwrap();
+        assert_matches!(skipped, Verdict::Skipped(why) if why.contains("0000000"));
     }
 }

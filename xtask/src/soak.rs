@@ -97,7 +97,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
 /// The lane whose steps wait much, or use one core. Fuzzing is last, as it can use any time that is left.
 fn other_tasks(seed: u64) -> Vec<Task> {
     vec![
-        Task::fixed("mixed versions", 240, &[PROGRAMS, WASM, RELEASE], || release::mixed(&[release::last()?])),
+        Task::fixed("mixed versions", 240, &[PROGRAMS, WASM, RELEASE], release::mixed),
         Task::fixed("wasm: seam of the wasm for pages", 90, BUILDS, web::seam),
         Task::fixed("large documents: Node and a page", 120, BUILDS, large_in_javascript),
         Task::fixed("the whole demo page", 90, BUILDS, || page::long(Programs::Tested)),

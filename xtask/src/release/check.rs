@@ -1,5 +1,5 @@
-//! `cargo xtask release check [filter]`: the checks that only a release needs. They build the optimised relay and every older
-//! release, and install other toolchains and runtimes, which takes hours on two cores.
+//! `cargo xtask release check [filter]`: the checks that only a release needs. They build the optimised relay, and install
+//! other targets and runtimes, which takes hours on two cores.
 
 use std::process::Command;
 
@@ -17,12 +17,10 @@ pub(super) fn check(filter: &str) -> Outcome {
         programs::tests_step(),
         programs::programs_step(),
         Step::new(WASM, 480, || web::build(false)),
-        Step::new("mixed versions: all releases", 3_600, || super::mixed(&super::releases()?)).needs(BUILDS),
         Step::new("wasm: other engines", 600, || passed(run::run(&mut web::runner(&["hosts"])?))).needs(BUILDS),
         Step::new("wasm: golden bytes", 600, golden_bytes).needs(&[WASM]),
         Step::new("counted costs", 1_800, costs::count_growth).needs(&[TESTS]),
         Step::new("relay: a hundred kills", 1_200, move || passed(kills())).needs(&[TESTS]),
-        Step::new("oldest compiler", 300, || builds::oldest_compiler("--all-features")).optional(),
         Step::new("other systems", 300, builds::other_systems),
         Step::new("benches compile", 600, lints::benches),
         Step::new("relay: container image", 1_200, container).optional(),

@@ -36,7 +36,7 @@ path = {main}
 crdt-core = {{ path = {core}, features = ["serde"] }}
 crdt-sync = {{ path = {sync}, features = ["relay", "documents", "feed", "engine"] }}
 futures-util = {{ version = "0.3", default-features = false }}
-miniz_oxide = "0.8"
+miniz_oxide = "0.9"
 serde_json = "1"
 tempfile = "3"
 tokio = "1"

@@ -1,4 +1,4 @@
-//! Records the npm package of a release: its declarations, and stores and bytes that it writes.
+//! Records the stores and bytes that the npm package of a release writes.
 
 use std::path::Path;
 
