@@ -1,6 +1,7 @@
 //! Finds the libraries and test programs that a cargo command has built.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
@@ -44,6 +45,10 @@ fn package_name(id: &str) -> Option<&str> {
     }
 }
 
+fn files_of(artifact: &Value) -> impl Iterator<Item = &str> {
+    artifact["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
 impl Artifacts {
     /// Runs a build, which shows no progress. So it should be done already.
     pub(crate) fn of(build: &mut Command) -> Result<Self, Failure> {
@@ -57,12 +62,17 @@ impl Artifacts {
 
     /// The rlib of a crate, by its name in Rust.
     pub(crate) fn library(&self, name: &str) -> Result<PathBuf, Failure> {
-        let built = self.0.iter().filter(|artifact| artifact["target"]["name"] == name);
-        let files = built.filter_map(|artifact| artifact["filenames"].as_array()).flatten().filter_map(Value::as_str);
+        let files = self.0.iter().filter(|artifact| artifact["target"]["name"] == name).flat_map(files_of);
         match Vec::from_iter(files.filter(|file| file.ends_with(".rlib")))[..] {
             [file] => Ok(file.into()),
             ref files => Err(Failure::new(format!("cargo built {name} {} times, not once", files.len()))),
         }
+    }
+
+    /// The folders in which rustc finds the libraries and macros that others depend on.
+    pub(crate) fn library_folders(&self) -> BTreeSet<&Path> {
+        let libraries = self.0.iter().filter(|artifact| artifact["executable"].is_null());
+        libraries.flat_map(files_of).filter_map(|file| Path::new(file).parent()).collect()
     }
 
     pub(crate) fn test_programs(&self) -> impl Iterator<Item = TestProgram> {

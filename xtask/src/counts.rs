@@ -8,6 +8,7 @@ use std::process::Command;
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};
+use crate::tools;
 
 const STORED: &str = "xtask/counts/stored.txt";
 const WRITE: &str = "`cargo xtask counts --write`";
@@ -75,11 +76,11 @@ fn measure() -> Result<Counts, Failure> {
     Ok(Counts { compiler: compiler()?, rows })
 }
 
+/// A patch release of the compiler keeps the counts.
 fn compiler() -> Result<String, Failure> {
-    let rustc = std::env::var_os("RUSTC").unwrap_or("rustc".into());
-    let about = run::output(Command::new(rustc).arg("-vV").current_dir(run::root()))?;
-    let field = |name| about.lines().find_map(|line| line.strip_prefix(name)).unwrap_or("unknown");
-    Ok(format!("rustc {} for {}", field("release: "), field("host: ")))
+    let release = tools::about_rustc("release")?;
+    let minor = release.rsplit_once('.').map_or(&*release, |(minor, _patch)| minor);
+    Ok(format!("rustc {minor} for {}", tools::about_rustc("host")?))
 }
 
 /// A word and a number.

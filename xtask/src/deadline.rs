@@ -64,7 +64,7 @@ mod tests {
         let sleep = || run::output(Command::new("sh").args(["-c", "(sleep 100; true) & sleep 100"]));
         let failure = within(Duration::from_millis(300), || within(Duration::from_secs(200), sleep)).unwrap_err();
         assert!(failure.to_string().contains("killed at its deadline"), "{failure}");
-        assert!(start.elapsed() < Duration::from_secs(60));
+        assert!(start.elapsed() < Duration::from_mins(1));
         assert!(run::succeeds(Command::new("sleep").arg("0.1")), "the deadline ends with its work");
     }
 }

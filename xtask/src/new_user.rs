@@ -205,7 +205,8 @@ fn joined(programs: &[Program]) -> String {
 /// The options that give rustc the libraries of the tests' build.
 fn libraries() -> Result<Vec<String>, Failure> {
     let artifacts = Artifacts::of(&mut programs::build_tests())?;
-    let mut options = vec![format!("-Ldependency={}", run::target_dir().join("debug/deps").display())];
+    let mut options =
+        Vec::from_iter(artifacts.library_folders().iter().map(|it| format!("-Ldependency={}", it.display())));
     for name in ["crdt_core", "crdt_sync", "serde", "serde_json"] {
         options.push(format!("--extern={name}={}", artifacts.library(name)?.display()));
     }
@@ -213,8 +214,8 @@ fn libraries() -> Result<Vec<String>, Failure> {
 }
 
 fn rustc(libraries: &[String]) -> Command {
-    let mut command = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()));
-    command.arg("--edition=2024").args(libraries).current_dir(run::root());
+    let mut command = run::rustc();
+    command.arg("--edition=2024").args(libraries);
     command
 }
 

@@ -111,6 +111,13 @@ pub(crate) fn cargo<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> 
     command
 }
 
+/// The compiler that cargo uses, in the workspace.
+pub(crate) fn rustc() -> Command {
+    let mut command = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()));
+    command.current_dir(root());
+    command
+}
+
 /// Cargo for one of the workspaces under `xtask`.
 pub(crate) fn cargo_of_tool(tool: &str, verb: &str) -> Command {
     let mut command = cargo([verb, "--quiet", "--locked", "--manifest-path", &format!("xtask/{tool}/Cargo.toml")]);
@@ -125,13 +132,6 @@ pub(crate) fn forget_xtask(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_about_xtask)) {
         command.env_remove(name);
     }
-    command
-}
-
-/// The cargo of another toolchain, in the workspace.
-pub(crate) fn cargo_of<A: AsRef<OsStr>>(toolchain: &str, arguments: impl IntoIterator<Item = A>) -> Command {
-    let mut command = Command::new("rustup");
-    command.args(["run", toolchain, "cargo"]).args(arguments).current_dir(root());
     command
 }
 
@@ -168,7 +168,7 @@ pub(crate) fn run(command: &mut Command) -> Outcome {
 pub(crate) fn printed(command: &mut Command) -> Result<String, Failure> {
     println!("$ {}", spelled(command));
     let output = capture(command)?;
-    let said = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+    let said = String::from_utf8_lossy_owned([&output.stdout[..], &output.stderr].concat());
     print!("{said}");
     successful(command, output).map(|_| said)
 }
@@ -181,13 +181,13 @@ pub(crate) fn succeeds(command: &mut Command) -> bool {
 /// What the command prints on its standard output.
 pub(crate) fn output(command: &mut Command) -> Result<String, Failure> {
     let output = capture(command).and_then(|output| successful(command, output))?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 /// What the command says on its standard error if it fails; none if it succeeds.
 pub(crate) fn complaint(command: &mut Command) -> Result<Option<String>, Failure> {
     let output = capture(command)?;
-    Ok((!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned()))
+    Ok((!output.status.success()).then(|| String::from_utf8_lossy_owned(output.stderr)))
 }
 
 /// The command as one would type it.

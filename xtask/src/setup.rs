@@ -27,7 +27,7 @@ const fn program(is_there: fn() -> bool, debian: &'static str, conda: Option<&'s
     Need { is_there, debian, is_movable: false, conda }
 }
 
-pub(crate) const NODE: Need = program(has_node, "npm", Some("nodejs=22"));
+pub(crate) const NODE: Need = program(has_node, "npm", Some("nodejs=26"));
 pub(crate) const CHROMIUM: Need = program(|| tools::chromium().is_some(), "chromium", None);
 pub(crate) const FIREFOX: Need = program(|| tools::firefox().is_some(), "firefox-esr", Some("firefox"));
 pub(crate) const NATS: Need = server(|| has("nats-server"), "nats-server", None);
@@ -85,10 +85,16 @@ fn advice(missing: &[&Need]) -> Option<String> {
 
 /// What rustup can add for `test`. The step that needs it says so if that fails.
 pub(crate) fn rust() {
+    let add = |component| drop(run::run(Command::new("rustup").args(["component", "add", component])));
     for (verb, component) in [("fmt", "rustfmt"), ("clippy", "clippy")] {
         if !run::succeeds(&mut run::cargo([verb, "--version"])) {
-            let _ = run::run(Command::new("rustup").args(["component", "add", component]));
+            add(component);
         }
+    }
+
+    // Each user of rust-analyzer has these sources, and they change the paths in the wasm. So the tests build with them.
+    if tools::standard_library().is_ok_and(|sources| !sources.is_dir()) {
+        add("rust-src");
     }
 }
 
@@ -163,13 +169,13 @@ fn with_conda(packages: &[&str]) -> Outcome {
     run::run(Command::new(client).args(options).arg(folder("conda")).args(packages))
 }
 
-/// The Node of Debian 12 is too old, but its npm can fetch a newer one.
+/// Debian's Node is too old, but its npm can fetch a newer one.
 fn node_from_npm(missing: &[&Need]) -> Outcome {
     if !has("npm") || missing.iter().all(|need| need.debian != NODE.debian) {
         return Ok(());
     }
     run::run(
-        Command::new("npm").args(["install", "--no-audit", "--no-fund", "node@22", "--prefix"]).arg(folder("node")),
+        Command::new("npm").args(["install", "--no-audit", "--no-fund", "node@26", "--prefix"]).arg(folder("node")),
     )
 }
 
@@ -186,7 +192,7 @@ pub(crate) fn extend_paths() {
 }
 
 fn extend(variable: &str, mut first: Vec<PathBuf>, mut last: Vec<PathBuf>) {
-    let given = env::var_os(variable).map_or_else(Vec::new, |value| env::split_paths(&value).collect());
+    let given = env::var_os(variable).map_or_default(|value| Vec::from_iter(env::split_paths(&value)));
     for folders in [&mut first, &mut last] {
         folders.retain(|folder| folder.is_dir() && !given.contains(folder));
     }
@@ -221,7 +227,7 @@ pub(crate) fn has_node() -> bool {
 }
 
 fn is_recent(node: &str) -> bool {
-    node.trim().trim_start_matches('v').split('.').map_while(|number| number.parse::<u32>().ok()).ge([20, 19])
+    node.trim().trim_start_matches('v').split('.').map_while(|number| number.parse::<u32>().ok()).ge([26])
 }
 
 #[cfg(test)]
@@ -230,10 +236,8 @@ mod tests {
 
     #[test]
     fn an_old_node_counts_as_missing() {
-        assert_eq!(
-            ["v18.20.4\n", "v20.9.0", "", "v20.19.0\n", "v22.1.0"].map(is_recent),
-            [false, false, false, true, true]
-        );
+        assert!(!["v18.20.4\n", "v24.99.0", ""].into_iter().any(is_recent));
+        assert!(["v26.0.0\n", "v27.1.0"].into_iter().all(is_recent));
     }
 
     #[test]

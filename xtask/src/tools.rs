@@ -1,6 +1,6 @@
 //! What the checks need beyond stable cargo, and how to get it. Tools of ours
 //! are installed under the target folder and never into the user's home;
-//! toolchains and targets come through rustup.
+//! targets come through rustup.
 
 use crate::run::{self, Failure, Outcome};
 use std::ffi::OsString;
@@ -16,10 +16,9 @@ pub(crate) struct Tool {
 
 pub(crate) const CARGO_FUZZ: Tool = Tool { package: "cargo-fuzz", version: "0.13.2" };
 
-/// This version still compiles with the oldest Rust that the workspace supports.
-pub(crate) const NEXTEST: Tool = Tool { package: "cargo-nextest", version: "0.9.114" };
+pub(crate) const NEXTEST: Tool = Tool { package: "cargo-nextest", version: "0.9.155" };
 
-pub(crate) const MDBOOK: Tool = Tool { package: "mdbook", version: "0.5.2" };
+pub(crate) const MDBOOK: Tool = Tool { package: "mdbook", version: "0.5.4" };
 
 impl Tool {
     /// What to say where it is missing and could not be installed.
@@ -48,21 +47,23 @@ impl Tool {
     }
 }
 
-/// Whether a toolchain of that name runs here.
-fn toolchain_runs(name: &str) -> bool {
-    run::succeeds(Command::new("rustup").args(["run", name, "rustc", "--version"]))
+/// A field of the compiler's long version, such as `release` or `host`.
+pub(crate) fn about_rustc(field: &str) -> Result<String, Failure> {
+    let about = run::output(run::rustc().arg("-vV"))?;
+    let value = about.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(": "));
+    Ok(value.unwrap_or("unknown").to_owned())
 }
 
-/// Installs a toolchain if it is missing, and says whether it runs then.
-pub(crate) fn ensure_toolchain(name: &str) -> bool {
-    let install = ["toolchain", "install", name, "--profile=minimal", "--no-self-update"];
-    toolchain_runs(name) || run::run(Command::new("rustup").args(install)).is_ok()
+/// Where the component `rust-src` puts the sources of the standard library.
+pub(crate) fn standard_library() -> Result<PathBuf, Failure> {
+    let sysroot = run::output(run::rustc().args(["--print", "sysroot"]))?;
+    Ok(PathBuf::from(sysroot.trim()).join("lib/rustlib/src/rust"))
 }
 
 /// Makes sure that code can be built for `target`, through rustup where it is
 /// missing.
 pub(crate) fn ensure_target(target: &str) -> Outcome {
-    let present = run::output(Command::new("rustc").args(["--print", "target-libdir", "--target", target]))
+    let present = run::output(run::rustc().args(["--print", "target-libdir", "--target", target]))
         .is_ok_and(|folder| std::path::Path::new(folder.trim()).is_dir());
     if present {
         return Ok(());

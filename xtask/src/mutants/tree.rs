@@ -17,7 +17,7 @@ use crate::{deadline, programs, wasm};
 const WITH_FAULT_MAX: Duration = Duration::from_secs(150);
 
 /// Without a fault, a test runs all of its cases.
-const WITHOUT_FAULT_MAX: Duration = Duration::from_secs(300);
+const WITHOUT_FAULT_MAX: Duration = Duration::from_mins(5);
 
 pub(super) struct Tree {
     artifacts: Artifacts,
@@ -65,8 +65,7 @@ impl Tree {
 
     fn command(&self, test: &NamedTest) -> Result<Command, Failure> {
         if test.is_in_node() {
-            let mut node =
-                wasm::node(&["--experimental-websocket", "--test", "--test-reporter=tap", "--test-name-pattern"]);
+            let mut node = wasm::node(&["--test", "--test-reporter=tap", "--test-name-pattern"]);
             node.arg(&test.name).arg(format!("test/{}", test.target));
             node.env("RELAY", folder("target/debug/crdt-relay")).env("SHORT", "1");
             return Ok(node);

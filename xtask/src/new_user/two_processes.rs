@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-const AGREE_WITHIN: Duration = Duration::from_secs(60);
+const AGREE_WITHIN: Duration = Duration::from_mins(1);
 
 /// Runs both until they show the same, with what either wrote; kills both; runs them again on the same stores.
 pub(super) fn agree(program: &dyn Fn() -> Command) -> Outcome {

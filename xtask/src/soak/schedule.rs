@@ -93,7 +93,7 @@ pub(super) fn steps(tasks: Vec<Task>, minutes: Option<u64>) -> Vec<Step> {
 fn run(task: &Task, slot: Option<Slot>) -> Checked {
     let unfinished = |why: &str| Ok(Verdict::Unfinished(format!("{why}; alone: cargo xtask soak {:?}", task.name)));
     let Some(Slot { share, available }) = slot else { return unfinished("not started, for lack of time") };
-    let (start, hangs_after) = (Instant::now(), 4 * share + Duration::from_secs(300));
+    let (start, hangs_after) = (Instant::now(), 4 * share + Duration::from_mins(5));
     match deadline::within(available.min(hangs_after), || (task.check)(share)) {
         Err(failure) if failure.is_timeout() && available < hangs_after => {
             unfinished(&format!("killed after {}, when its time was over", seconds(start.elapsed())))
@@ -104,9 +104,11 @@ fn run(task: &Task, slot: Option<Slot>) -> Checked {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
-    const MINUTE: Duration = Duration::from_secs(60);
+    const MINUTE: Duration = Duration::from_mins(1);
 
     #[test]
     fn fixed_steps_leave_time_for_the_random_ones_which_share_the_rest() {
@@ -125,7 +127,7 @@ mod tests {
         let sleep = || crate::steps::passed(crate::run::run(std::process::Command::new("sleep").arg("100")));
         let (task, time) = (Task::fixed("sleep", 1, &[], sleep), Duration::from_millis(200));
         let short = Slot { share: time, available: time };
-        assert!(matches!(run(&task, Some(short)), Ok(Verdict::Unfinished(why)) if why.starts_with("killed")));
-        assert!(matches!(run(&task, None), Ok(Verdict::Unfinished(why)) if why.starts_with("not started")));
+        assert_matches!(run(&task, Some(short)), Ok(Verdict::Unfinished(why)) if why.starts_with("killed"));
+        assert_matches!(run(&task, None), Ok(Verdict::Unfinished(why)) if why.starts_with("not started"));
     }
 }
