@@ -31,11 +31,11 @@ use serde::{Serialize, de::DeserializeOwned};
 
 /// The bytes of the peers that have no format of their own.
 fn postcard_bytes(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("postcard writes it")
+    postcard::to_vec(value).expect("postcard writes it")
 }
 
 fn from_postcard<T: DeserializeOwned>(bytes: &[u8]) -> T {
-    postcard::from_bytes(bytes).expect("its own bytes")
+    postcard::from_bytes_exact(bytes).expect("its own bytes")
 }
 
 /// Who works.

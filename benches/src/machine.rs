@@ -38,7 +38,7 @@ fn locked_version(name: &str) -> Option<String> {
     // The highest: another crate may have locked an older one for itself.
     let versions = lock
         .match_indices(&name)
-        .filter_map(|(at, _)| lock[at + name.len()..].lines().next()?.strip_prefix("version = \"")?.strip_suffix('"'));
+        .filter_map(|(at, _)| lock[at + name.len()..].lines().next()?.strip_circumfix("version = \"", '"'));
     let number = |version: &str| version.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u64>>();
     versions.max_by_key(|version| number(version)).map(str::to_owned)
 }

@@ -52,7 +52,7 @@ impl Report {
         let peer = self.best_peer(row, false)?;
         let named = |peer: &Figure| format!("{} {}", peer.who.name(), cell(peer));
         let less = self.best_peer(row, true).filter(|less| less.value < peer.value.min(ours.value));
-        let less = less.map(|less| format!(" ({})", named(less))).unwrap_or_default();
+        let less = less.map_or_default(|less| format!(" ({})", named(less)));
         Some(format!("| {} | {} | {}{less} | {} |\n", row.work, cell(ours), named(peer), ratio(ours, peer)))
     }
 

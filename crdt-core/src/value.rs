@@ -444,7 +444,7 @@ fn weigh_value(value: &Value, levels: usize) -> Option<usize> {
                 Some(sum + weigh_bytes(name.len())? + weigh_value(value, below)?)
             })
         }
-        Value::Int(int) => Some(2 + (128 - (int ^ (int >> 127)).leading_zeros() as usize) / 7),
+        Value::Int(int) => Some(2 + (int ^ (int >> 127)).cast_unsigned().bit_width() as usize / 7),
         Value::Float(_) => Some(9),
         Value::Null | Value::Bool(_) => Some(1),
     }

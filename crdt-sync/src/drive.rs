@@ -22,9 +22,9 @@
 //!
 //! # Metrics
 //!
-//! With the feature `metrics`, every node reports to the recorder of the `metrics` crate that is installed when the
-//! node is opened. The numbers of all nodes in a process are added up. A recorder, or a `tracing` subscriber, must not
-//! call the node that reports to it.
+//! With the feature `metrics`, every node reports to the recorder of the crate `metrics` 0.25 that is installed when the
+//! node is opened. A recorder of another version receives nothing; `crdt_sync::metrics` is the right one. The numbers of all
+//! nodes in a process are added up. A recorder, or a `tracing` subscriber, must not call the node that reports to it.
 //!
 //! | name | kind, unit | labels |
 //! |---|---|---|

@@ -101,7 +101,6 @@ macro_rules! faulty {
 pub mod app;
 #[cfg(feature = "drive")]
 pub mod drive;
-#[allow(unreachable_pub, reason = "Rust 1.90 overlooks that the bounds of public types reach these items")]
 mod model;
 #[cfg(feature = "drive")]
 mod platform;
@@ -125,6 +124,9 @@ mod types;
 mod wire;
 
 pub use crdt_core;
+/// The version of `metrics` that nodes report to (feature `metrics`). A recorder of another version receives nothing.
+#[cfg(feature = "metrics")]
+pub use metrics;
 
 // A released import. Add no name to it: that name could clash with one from another glob import.
 #[cfg(feature = "documents")]
@@ -176,7 +178,7 @@ pub mod store {
     pub use crate::types::{StorageError, StorageFault};
 }
 
-// The names that the first page shows. `cargo xtask ship "released API"` bounds their number.
+// The names that the first page shows.
 pub use replica::Health;
 pub use storage::MemoryStorage;
 #[cfg(feature = "redb")]

@@ -30,7 +30,7 @@
 //! let members = join(&node, membership, Security::Plain);
 //! let _expiry = node.expire_keys();
 //!
-//! let window = Duration::from_secs(60);
+//! let window = Duration::from_mins(1);
 //! node.edit(|shared| shared.hits().entry("ada", node.now(), window).add(1)).await?;
 //! let hits = node.read(|shared| shared.hits().get("ada", node.now()).map(Counter::value));
 //! assert_eq!(hits, Some(1));

@@ -479,8 +479,8 @@ impl History {
         }
         let states: Vec<Vec<u8>> = (0..DOCS).map(|here| call!(state(self.pages[here].doc))).collect();
         let digests: Vec<Vec<u8>> = (0..DOCS).map(|here| call!(digest(self.pages[here].doc))).collect();
-        assert!(digests.windows(2).all(|pair| pair[0] == pair[1]), "and equal digests");
-        assert!(states.windows(2).all(|pair| pair[0] == pair[1]), "all have the same in the end");
+        assert!(digests.array_windows().all(|[one, next]| one == next), "and equal digests");
+        assert!(states.array_windows().all(|[one, next]| one == next), "all have the same in the end");
     }
 }
 

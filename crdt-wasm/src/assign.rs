@@ -310,7 +310,10 @@ impl Doc {
     /// tell the two apart. Only the first `steps` steps of the path are looked at, as JSON begins after them.
     fn spell_keys(&self, (path, op): &mut Write, steps: usize) {
         let is_outside_json = steps == path.len();
-        let removed_key = if let plain::Op::Remove(step) = op { Some(step).filter(|_| is_outside_json) } else { None };
+        let removed_key = match op {
+            plain::Op::Remove(step) if is_outside_json => Some(step),
+            _ => None,
+        };
         let mut outside_json: Vec<_> = path[..steps].iter_mut().chain(removed_key).peekable().collect();
 
         // The data need only be followed as far as the last integer key.

@@ -18,6 +18,7 @@
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use core::ops::Range;
+use std::assert_matches;
 
 use crdt_sync::crdt_core::codec::{Decoder, Ids};
 use crdt_sync::crdt_core::plain::JsonScalar;
@@ -290,7 +291,7 @@ impl Doc {
             }
             Ok::<(), Code>(())
         });
-        assert!(matches!(edited, Ok(Ok(_))), "an overwrite waits only if nothing can refuse it");
+        assert_matches!(edited, Ok(Ok(_)), "an overwrite waits only if nothing can refuse it");
 
         if let Some(history) = self.histories.get_mut(self.recording) {
             for overwrite in &made[made_before..] {

@@ -36,7 +36,7 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
             view = view.and_then(|view| view.below(&step));
         }
         out.index(index.and_then(|(list, id)| list.position(id)));
-        out.data(&view.map(View::read).unwrap_or_default());
+        out.data(&view.map_or_default(View::read));
         Ok(())
     })
 }
@@ -169,7 +169,7 @@ impl Doc {
 
         out.u8(Planned::Entries as u8);
         losses.iter().for_each(|loss| self.write_loss(loss, out));
-        let plan = Plan::new(patch, Some(scope).filter(|_| wish != Wish::NewItem), self.plans.len(), out)?;
+        let plan = Plan::new(patch, (wish != Wish::NewItem).then_some(scope), self.plans.len(), out)?;
         self.plans.extend(plan);
         Ok(())
     }

@@ -20,7 +20,7 @@ pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(
     match *op {
         Op::Insert(key) => _ = map.insert_whole(key.clone()),
         Op::Remove(key, _) | Op::RemoveKind(key, _) => _ = map.remove_whole(key.clone()),
-        Op::Clear(_) => map.view().map(keys).unwrap_or_default().into_iter().for_each(|key| _ = map.remove_whole(key)),
+        Op::Clear(_) => map.view().map_or_default(keys).into_iter().for_each(|key| _ = map.remove_whole(key)),
         _ => return Err(Code::Schema),
     }
     Ok(())

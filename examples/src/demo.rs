@@ -22,5 +22,5 @@ pub mod transfers;
 use std::time::Duration;
 
 /// How long anything may take before the run has failed.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;

@@ -3,7 +3,6 @@
 //! A customer at server 3 places an order and reads a price. Then server 3 is cut off, the price rises at server 1, and the
 //! customer tries again.
 
-use std::convert::Infallible;
 use std::error::Error;
 
 use crdt_core::LwwMap;
@@ -57,7 +56,7 @@ fn set_price(server: &Node<Shop>, price: &str) -> Outcome<()> {
     let stamp = server.stamp();
     let set = server.commit(PATIENCE, |shop| {
         shop.insert(stamp, "price", price);
-        Ok::<_, Infallible>(())
+        Ok::<_, !>(())
     });
     Ok(set.wait()?)
 }
@@ -66,7 +65,7 @@ fn visit(server: &Node<Shop>, policies: &Policies, order: &str) -> Outcome<Strin
     let (mut session, stamp) = (server.session()?, server.stamp());
     let write = session.with(policies.of("orders")).write(PATIENCE, |shop| {
         shop.insert(stamp, order, "tea");
-        Ok::<_, Infallible>(())
+        Ok::<_, !>(())
     });
     let written = match write.wait().map(|written| written.achieved) {
         Ok(Write::Commit) => "committed",

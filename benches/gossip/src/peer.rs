@@ -76,7 +76,7 @@ impl Peer {
             listen_addr: id.gossip_advertise_addr,
             seed_nodes,
             failure_detector_config: Default::default(),
-            marked_for_deletion_grace_period: Duration::from_secs(900),
+            marked_for_deletion_grace_period: Duration::from_mins(15),
             catchup_callback: None,
             extra_liveness_predicate: None,
             // It compresses digests. V0 takes more bytes and less time.

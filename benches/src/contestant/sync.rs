@@ -313,13 +313,13 @@ impl Two for Dson {
     }
 
     fn meet(&mut self) -> usize {
-        let contexts = [0, 1].map(|side: usize| postcard::to_allocvec(&self.0[side].0.context).expect("serialises"));
+        let contexts = [0, 1].map(|side: usize| postcard::to_vec(&self.0[side].0.context).expect("serialises"));
         let parts = [0, 1].map(|side: usize| {
-            let theirs = postcard::from_bytes(&contexts[1 - side]).expect("its own bytes");
-            postcard::to_allocvec(&self.0[side].0.subset_for_inflation_from(&theirs)).expect("serialises")
+            let theirs = postcard::from_bytes_exact(&contexts[1 - side]).expect("its own bytes");
+            postcard::to_vec(&self.0[side].0.subset_for_inflation_from(&theirs)).expect("serialises")
         });
         for side in [0, 1] {
-            let part = postcard::from_bytes(&parts[1 - side]).expect("its own bytes");
+            let part = postcard::from_bytes_exact(&parts[1 - side]).expect("its own bytes");
             self.0[side].merge(&mut Some(part));
         }
         contexts.iter().chain(&parts).map(Vec::len).sum()

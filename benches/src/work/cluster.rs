@@ -24,7 +24,7 @@ const EDITS: usize = 20_000;
 const TOGETHER: usize = 256;
 /// Edits measured alone.
 const ALONE: usize = 1_000;
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 static EDIT: Row = Row::time(
     "cluster/edit",

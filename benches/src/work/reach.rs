@@ -25,7 +25,7 @@ use yrs::{Map, Transact, Update};
 
 const READERS: u64 = 2;
 const TIMES: usize = 1_000;
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 static REACH: Row = Row::time(
     "reach/p50",

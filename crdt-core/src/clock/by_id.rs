@@ -19,7 +19,7 @@ const SCANNED_ROWS_MAX: usize = if cfg!(crdt_small) { 32 } else { 8 };
 /// The rows stand in the order of their arrival, so everything that leaves this crate goes through [`sorted`](Self::sorted).
 #[derive(Clone)]
 pub(crate) struct ById<R> {
-    rows: OneOrMore<[(ReplicaId, R); 1]>,
+    rows: OneOrMore<(ReplicaId, R), 1>,
     index: Option<Box<Index>>,
     seed: u64,
 }
@@ -197,7 +197,7 @@ impl<R> ById<R> {
     }
 
     /// All rows, by id.
-    pub(crate) fn sorted(&self) -> SmallVec<[(ReplicaId, &R); 1]> {
+    pub(crate) fn sorted(&self) -> SmallVec<(ReplicaId, &R), 1> {
         let mut rows = SmallVec::with_capacity(self.rows.len());
         self.iter().for_each(|row| rows.push(row));
         rows.order_by_key(|(id, _)| *id);

@@ -109,7 +109,7 @@ impl DotSet {
     }
 
     /// Rows with at least one dot, by replica.
-    pub(crate) fn sorted_rows(&self) -> SmallVec<[(ReplicaId, &Runs); 1]> {
+    pub(crate) fn sorted_rows(&self) -> SmallVec<(ReplicaId, &Runs), 1> {
         self.rows.sorted()
     }
 
@@ -282,7 +282,7 @@ impl DotSet {
     }
 
     /// Every dot of a small set. Its code is there once, that of [`iter`](Self::iter) in each function that goes through it.
-    pub(crate) fn to_dots(&self) -> SmallVec<[Dot; 1]> {
+    pub(crate) fn to_dots(&self) -> SmallVec<Dot, 1> {
         self.iter().collect()
     }
 

@@ -143,12 +143,17 @@ impl VersionVector {
 type Entry = (ReplicaId, u64);
 
 /// Whether the first entry of each pair covers the second, and whether the second covers the first.
-fn cover_in_turn<'e>(mut pairs: impl Iterator<Item = (&'e Entry, &'e Entry)>) -> (bool, bool) {
-    let covered = pairs.try_fold((true, true), |(here, there), ((replica, mine), (same, theirs))| {
-        let (here, there) = (here && mine >= theirs, there && theirs >= mine);
-        (replica == same && (here || there)).then_some((here, there))
-    });
-    covered.unwrap_or_default()
+fn cover_in_turn<'e>(pairs: impl Iterator<Item = (&'e Entry, &'e Entry)>) -> (bool, bool) {
+    let mut covers = true;
+    let mut is_covered = true;
+    for ((replica, mine), (same, theirs)) in pairs {
+        covers &= mine >= theirs;
+        is_covered &= theirs >= mine;
+        if replica != same || !(covers || is_covered) {
+            return (false, false);
+        }
+    }
+    (covers, is_covered)
 }
 
 /// Returns whether `mine` grew.

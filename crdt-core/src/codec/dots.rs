@@ -255,9 +255,9 @@ impl Decoder<'_> {
         count: usize,
         run_max: usize,
         value_bytes_min: usize,
-    ) -> Result<Vec<SmallVec<[Dot; 1]>>, DecodeError> {
+    ) -> Result<Vec<SmallVec<Dot, 1>>, DecodeError> {
         let mut total = 0;
-        self.dots_as(count, run_max, &mut |from, dots: &mut SmallVec<[Dot; 1]>, run| {
+        self.dots_as(count, run_max, &mut |from, dots: &mut SmallVec<Dot, 1>, run| {
             total += run.len() as usize;
             if total * value_bytes_min > from.remaining() {
                 return Err(from.error(DecodeErrorKind::TooShort));
@@ -273,9 +273,9 @@ impl Decoder<'_> {
         &mut self,
         count: usize,
         run_max: usize,
-    ) -> Result<Vec<SmallVec<[DotRun; 1]>>, DecodeError> {
+    ) -> Result<Vec<SmallVec<DotRun, 1>>, DecodeError> {
         let mut total = 0;
-        self.dots_as(count, run_max, &mut |from, runs: &mut SmallVec<[DotRun; 1]>, run| {
+        self.dots_as(count, run_max, &mut |from, runs: &mut SmallVec<DotRun, 1>, run| {
             total += run.len() as usize;
             if total > from.remaining() {
                 return Err(from.error(DecodeErrorKind::TooShort));
@@ -289,8 +289,8 @@ impl Decoder<'_> {
     ///
     /// # Errors
     /// If they are broken.
-    pub(crate) fn dot_runs(&mut self, count: usize, run_max: usize) -> Result<Vec<SmallVec<[DotRun; 1]>>, DecodeError> {
-        self.dots_as(count, run_max, &mut |from, runs: &mut SmallVec<[DotRun; 1]>, run| {
+    pub(crate) fn dot_runs(&mut self, count: usize, run_max: usize) -> Result<Vec<SmallVec<DotRun, 1>>, DecodeError> {
+        self.dots_as(count, run_max, &mut |from, runs: &mut SmallVec<DotRun, 1>, run| {
             match runs.last_mut() {
                 Some(last) if follows(last.last(), run.first()) => {
                     *last = DotRun::known(last.first(), last.len() + run.len());

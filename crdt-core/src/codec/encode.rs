@@ -179,7 +179,7 @@ impl<'t> Encoder<'t> {
 
 /// How many bytes a varint takes.
 pub(super) fn varint_len(int: u64) -> usize {
-    (64 - (int | 1).leading_zeros() as usize).div_ceil(7)
+    ((int | 1).bit_width() as usize).div_ceil(7)
 }
 
 /// Small numbers of either sign become small numbers.

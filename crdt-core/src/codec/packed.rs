@@ -19,7 +19,7 @@ impl Frame {
             Some((low, high)) => Some((int.min(low), int.max(high))),
         });
         let (base, highest) = bounds.unwrap_or((0, 0));
-        Self { base, width: (64 - (highest - base).leading_zeros()) as usize }
+        Self { base, width: (highest - base).bit_width() as usize }
     }
 
     /// How many bytes `count` integers take in it.

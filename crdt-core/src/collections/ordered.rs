@@ -23,7 +23,7 @@ pub(crate) struct Ordered<T> {
     last: Chunk<T>,
 }
 
-type Chunk<T> = OneOrMore<[T; 1]>;
+type Chunk<T> = OneOrMore<T, 1>;
 
 /// Where an item lies, or would be put in. It holds until the next change.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -41,7 +41,7 @@ impl<T> Ordered<T> {
 
     #[inline]
     pub(crate) fn of(item: T) -> Self {
-        Self { before: ManuallyDrop::new(None), last: OneOrMore::from_buf([item]) }
+        Self { before: ManuallyDrop::new(None), last: OneOrMore::inline([item]) }
     }
 
     // Every step through a set of dots calls this, `last_mut` or `only`, and Node 20 inlines no calls in wasm.
@@ -234,7 +234,7 @@ impl<T> Ordered<T> {
     #[inline]
     pub(crate) fn insert(&mut self, at: At, item: T) {
         if self.is_empty() {
-            self.last = OneOrMore::from_buf([item]);
+            self.last = OneOrMore::inline([item]);
         } else {
             self.insert_among_others(at, item);
         }

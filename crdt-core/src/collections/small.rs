@@ -14,18 +14,17 @@ mod table;
 mod tests;
 pub mod vec;
 
-#[cfg(not(crdt_small))]
-pub use {
-    alloc::collections::{BTreeMap, BTreeSet},
-    smallvec::SmallVec,
-};
-#[cfg(crdt_small)]
-pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
-
-#[cfg(not(crdt_small))]
-pub(crate) use hashbrown::{HashTable, hash_table::Entry as TableEntry};
-#[cfg(crdt_small)]
-pub(crate) use table::{Entry as TableEntry, Table as HashTable};
+cfg_select! {
+    crdt_small => {
+        pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
+        pub(crate) use table::{Entry as TableEntry, Table as HashTable};
+    }
+    _ => {
+        pub use alloc::collections::{BTreeMap, BTreeSet};
+        pub(crate) use hashbrown::{HashTable, hash_table::Entry as TableEntry};
+        pub use smallvec::SmallVec;
+    }
+}
 
 pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_64_with_seed, xxh3_128};
 pub use crate::collections::nested::Nested;
@@ -41,8 +40,8 @@ pub(crate) type Large<T> = T;
 /// Wraps a value as a [`Large`]: the small build moves it to the heap, and other builds keep it inline.
 #[inline]
 pub(crate) fn large<T>(part: T) -> Large<T> {
-    #[cfg(crdt_small)]
-    return Large::new(part);
-    #[cfg(not(crdt_small))]
-    part
+    cfg_select! {
+        crdt_small => Large::new(part),
+        _ => part,
+    }
 }

@@ -31,31 +31,31 @@ impl<T> Sort for [T] {
     where
         T: Ord,
     {
-        #[cfg(not(crdt_small))]
-        self.sort_unstable();
-        #[cfg(crdt_small)]
-        heap_sort(self, &mut |left, right| left < right);
+        cfg_select! {
+            crdt_small => heap_sort(self, &mut |left, right| left < right),
+            _ => self.sort_unstable(),
+        }
     }
 
     #[inline]
     fn order_by_key<K: Ord>(&mut self, key: impl FnMut(&T) -> K) {
-        #[cfg(not(crdt_small))]
-        self.sort_unstable_by_key(key);
-        #[cfg(crdt_small)]
-        {
-            let mut key = key;
-            heap_sort(self, &mut |left, right| key(left) < key(right));
+        cfg_select! {
+            crdt_small => {
+                let mut key = key;
+                heap_sort(self, &mut |left, right| key(left) < key(right));
+            }
+            _ => self.sort_unstable_by_key(key),
         }
     }
 
     #[inline]
     fn order_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering) {
-        #[cfg(not(crdt_small))]
-        self.sort_unstable_by(compare);
-        #[cfg(crdt_small)]
-        {
-            let mut compare = compare;
-            heap_sort(self, &mut |left, right| compare(left, right) == Ordering::Less);
+        cfg_select! {
+            crdt_small => {
+                let mut compare = compare;
+                heap_sort(self, &mut |left, right| compare(left, right) == Ordering::Less);
+            }
+            _ => self.sort_unstable_by(compare),
         }
     }
 }
@@ -64,7 +64,7 @@ impl<T> Sort for [T] {
 #[cfg(any(crdt_small, test))]
 fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
     let sorted = |items: &[T], is_less: &mut dyn FnMut(&T, &T) -> bool| {
-        !items.windows(2).any(|pair| is_less(&pair[1], &pair[0]))
+        !items.array_windows().any(|[one, next]| is_less(next, one))
     };
 
     // Most of what is sorted here is in order, or is one item.

@@ -450,10 +450,10 @@ impl World {
         let everything = self.replicas[last].state.clone();
         let all_known = self.replicas[last].known.clone();
         let bytes = everything.encode();
-        for to in 0..=last {
-            self.replicas[to].state.merge(&everything);
-            self.replicas[to].known = all_known.clone();
-            Law::L12.equal("bytes after everybody heard everything", &self.replicas[to].state.encode(), &bytes)?;
+        for replica in &mut self.replicas {
+            replica.state.merge(&everything);
+            replica.known = all_known.clone();
+            Law::L12.equal("bytes after everybody heard everything", &replica.state.encode(), &bytes)?;
         }
         self.check(0)
     }

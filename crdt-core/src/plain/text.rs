@@ -30,7 +30,7 @@ impl Text {
 impl Edit<'_, Text> {
     /// Edits the text so that it reads like this one. It replaces only the words that differ, so concurrent edits keep their places.
     pub fn update(&mut self, text: &str) {
-        let old = self.view().map(alloc::string::ToString::to_string).unwrap_or_default();
+        let old = self.view().map_or_default(alloc::string::ToString::to_string);
         for splice in super::splices_between(&old, text) {
             self.splice(splice.at.len..splice.at.len + splice.removed.len, &splice.text);
         }

@@ -359,7 +359,7 @@ impl<S: DotStore> Causal<S> {
     }
 
     /// Returns the live dots that a delta retires.
-    fn retired_by(&self, delta: &Delta<S>) -> SmallVec<[DotRun; 1]> {
+    fn retired_by(&self, delta: &Delta<S>) -> SmallVec<DotRun, 1> {
         let mut gone = SmallVec::new();
         self.held.live.among(&delta.retired, |dots, _| gone.push(dots));
         // Own dots without an entry were retired at birth; mostly there are none.
@@ -372,7 +372,7 @@ impl<S: DotStore> Causal<S> {
     }
 
     /// Returns the dots that have an entry in a delta and were seen here. Mostly there are none.
-    fn known_in(&self, delta: &Delta<S>) -> SmallVec<[DotRun; 1]> {
+    fn known_in(&self, delta: &Delta<S>) -> SmallVec<DotRun, 1> {
         if self.seen.is_disjoint(&delta.own) {
             return SmallVec::new();
         }

@@ -128,7 +128,7 @@ impl<S: DotStore> Delta<S> {
     pub fn restrict(&self, dots: &DotSet) -> Self {
         match &self.entries {
             Entries::Few(row) => {
-                let entries: SmallVec<_> = row.iter().filter(|(dot, _)| dots.contains(*dot)).cloned().collect();
+                let entries: SmallVec<_, _> = row.iter().filter(|(dot, _)| dots.contains(*dot)).cloned().collect();
                 let own = entries.iter().map(|(dot, _)| *dot).collect();
                 Self { entries: Entries::Few(entries), own, retired: DotSet::new() }
             }

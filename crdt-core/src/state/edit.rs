@@ -137,11 +137,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// A record keeps its field [`$voters`](crate::Document::VOTERS).
     pub fn retire_all(&mut self) -> usize {
         self.retire_unfit(|| None, false);
-        let dots = self.view().map(dots_of).unwrap_or_default();
+        let dots = self.view().map_or_default(dots_of);
         let kept = match S::KIND {
             #[cfg(not(crdt_small))]
             crate::Kind::GSet => self.scope_mut().ledger().voters(),
-            _ => self.view().map(dots_of_voters).unwrap_or_default(),
+            _ => self.view().map_or_default(dots_of_voters),
         };
         if kept.is_empty() {
             return self.retire_runs(&dots);
@@ -235,7 +235,7 @@ impl<S: DotStore> AsMut<Self> for Edit<'_, S> {
 }
 
 /// The dots of all entries in a store, ascending, so that nothing depends on the layout.
-pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<[DotRun; 4]> {
+pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<DotRun, 4> {
     let mut dots = SmallVec::new();
     store.visit(&mut |run, _| dots.push(run));
     dots.order_by_key(|run: &DotRun| run.first());

@@ -18,7 +18,7 @@ const LIGHT: usize = 256;
 pub(crate) enum Entries<S: DotStore> {
     /// Ascending by dot. This is what most edits write: a store would cost them as much again as the write itself. One
     /// entry needs no allocation.
-    Few(SmallVec<[(Dot, S::Entry); 1]>),
+    Few(SmallVec<(Dot, S::Entry), 1>),
     /// In a store of their own. So what they share is there once, as it is in the state that they are merged into and in
     /// the bytes that they travel as: a long key, a field's name, a stretch of equal increments.
     Many(Box<Indexed<S>>),
@@ -149,9 +149,9 @@ impl<S: DotStore> Entries<S> {
 
     /// Splits the dots that have an entry into two lists: those outside `seen`, whose entries a merge adds, and those
     /// in it, whose entries it only compares.
-    pub(crate) fn by_seen(&self, seen: &DotSet) -> [SmallVec<[DotRun; 1]>; 2] {
-        let mut fresh = SmallVec::<[DotRun; 1]>::new();
-        let mut known = SmallVec::<[DotRun; 1]>::new();
+    pub(crate) fn by_seen(&self, seen: &DotSet) -> [SmallVec<DotRun, 1>; 2] {
+        let mut fresh = SmallVec::<DotRun, 1>::new();
+        let mut known = SmallVec::<DotRun, 1>::new();
         match self {
             Entries::Few(row) => {
                 for (dot, _) in row {
@@ -171,7 +171,7 @@ impl<S: DotStore> Entries<S> {
     }
 
     /// Those of these dots that have an entry.
-    pub(crate) fn among(&self, dots: &DotSet) -> SmallVec<[DotRun; 1]> {
+    pub(crate) fn among(&self, dots: &DotSet) -> SmallVec<DotRun, 1> {
         match self {
             // A few are looked up. Else whoever joins deltas one by one would go through all so far for each.
             Entries::Few(row) if row.len() > 8 && dots.len() < row.len() as u64 / 8 => {

@@ -292,7 +292,7 @@ impl<P: Place> Places<P> {
         let Places::Each(places) = self else { return };
 
         // Each change of place begins another stretch. Convert only if a stretch has `STRETCH` dots on average.
-        let changes = places.windows(2).filter(|pair| pair[0] != pair[1]).count();
+        let changes = places.array_windows().filter(|[one, next]| one != next).count();
         if (changes + 1) * STRETCH > places.len() {
             return;
         }

@@ -31,8 +31,7 @@ impl Elements {
                 .into_iter()
                 .rev()
                 .find_map(|(_, value)| fitting(value))
-                .map(Snapshot::from)
-                .unwrap_or_default(),
+                .map_or_default(Snapshot::from),
             (_, Snapshot::List(items, _)) => {
                 let mut values = Vec::from_iter(items.iter().filter_map(|item| fitting(&item.to_value())));
                 values.sort();

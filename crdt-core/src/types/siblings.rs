@@ -63,8 +63,8 @@ impl<T> Siblings<T> {
     }
 
     /// The dots, ascending.
-    pub(crate) fn dots(&self) -> SmallVec<[Dot; 1]> {
-        let mut dots: SmallVec<[Dot; 1]> = self.iter().map(|(dot, _)| *dot).collect();
+    pub(crate) fn dots(&self) -> SmallVec<Dot, 1> {
+        let mut dots: SmallVec<Dot, 1> = self.iter().map(|(dot, _)| *dot).collect();
         dots.order();
         dots
     }
@@ -74,7 +74,7 @@ impl<T> Siblings<T> {
     }
 
     /// The entries of several places as one row by dot, and the dots of each.
-    pub(crate) fn rows<'s>(places: impl Iterator<Item = &'s Self>) -> (Vec<&'s T>, Vec<SmallVec<[Dot; 1]>>) {
+    pub(crate) fn rows<'s>(places: impl Iterator<Item = &'s Self>) -> (Vec<&'s T>, Vec<SmallVec<Dot, 1>>) {
         let mut row = Vec::new();
         let mut dots = Vec::new();
         for place in places {
@@ -88,7 +88,7 @@ impl<T> Siblings<T> {
     /// The reverse of [`rows`](Self::rows).
     pub(crate) fn from_rows(
         row: impl IntoIterator<Item = T>,
-        dots: Vec<SmallVec<[Dot; 1]>>,
+        dots: Vec<SmallVec<Dot, 1>>,
     ) -> impl Iterator<Item = Self> {
         let mut row = row.into_iter();
         dots.into_iter().map(move |dots| {
@@ -102,6 +102,6 @@ impl<T> Siblings<T> {
 }
 
 /// How many dots there are in all of these.
-pub(crate) fn total(dots: &[SmallVec<[Dot; 1]>]) -> usize {
+pub(crate) fn total(dots: &[SmallVec<Dot, 1>]) -> usize {
     dots.iter().map(|dots| dots.len()).sum()
 }

@@ -295,7 +295,7 @@ impl<'a> View<'a> {
     pub fn read_fields(self, with_empty: bool) -> Snapshot {
         match (self.stored, self.shape.kind()) {
             (Stored::Json(Shown::Scalar(value)), _) => {
-                self.shape.values.convert(value).as_deref().map(Snapshot::from).unwrap_or_default()
+                self.shape.values.convert(value).as_deref().map_or_default(Snapshot::from)
             }
             (Stored::Json(Shown::Long(pieces)), _) => Snapshot::Scalar(pieces.text().into()),
             (Stored::List(_) | Stored::Json(Shown::Array(_)), _) => {
@@ -339,7 +339,7 @@ impl<'a> View<'a> {
         if let Stored::Tree(tree) = self.stored {
             for (id, depth) in tree.descendants(top) {
                 rows.push(Snapshot::Map(Vec::from([
-                    ("data".into(), self.below(&item(id)).map(|it| it.read_fields(with_empty)).unwrap_or_default()),
+                    ("data".into(), self.below(&item(id)).map_or_default(|it| it.read_fields(with_empty))),
                     ("depth".into(), Snapshot::Scalar(depth.into())),
                     ("id".into(), Snapshot::Scalar(spell_id(id).into())),
                 ])));
@@ -380,7 +380,7 @@ fn leaf(node: &Node) -> Snapshot {
         Node::EwFlag(flag) => flag.is_set().into(),
         Node::DwFlag(flag) => flag.is_set().into(),
         Node::Text(text) => String::from_iter(text.chunks()).into(),
-        Node::LwwRegister(register) => return register.get().map(Snapshot::from).unwrap_or_default(),
+        Node::LwwRegister(register) => return register.get().map_or_default(Snapshot::from),
         Node::MvRegister(register) => return list(register.values()),
         Node::GSet(set) => return sorted(set.iter().collect()),
         Node::OrSet(set) => return sorted(set.iter().collect()),

@@ -1,5 +1,7 @@
 //! JSON of any shape.
 
+use std::assert_matches;
+
 use crdt_core::laws::op::below;
 use crdt_core::{Causal, Edit, EditError, Fields, History, Json, Observed, Step, Timestamp, Value};
 use quickcheck::Gen;
@@ -59,7 +61,7 @@ fn a_change_names_the_value_that_differs() {
     let list = Value::List(vec![object([("n", 2.into())]), "two".into()]);
     let delta = replica.fork(2).edit(|json| json.set(now(), "/list", list).unwrap());
     let [change] = &replica.state.merge_changes(&delta)[..] else { panic!("one value differs") };
-    assert!(matches!(&change.path[..], [_, Step::Item { index: Some(0), .. }, last] if *last == Step::Key("n".into())));
+    assert_matches!(&change.path[..], [_, Step::Item { index: Some(0), .. }, last] if *last == Step::Key("n".into()));
     assert_eq!(change.after, Observed::Values(vec![2.into()]));
 }
 

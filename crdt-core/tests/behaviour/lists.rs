@@ -11,7 +11,7 @@ type Lines = List<Text>;
 type Editing<'f> = &'f dyn Fn(&mut Edit<'_, Lines>);
 
 fn read(list: &Lines) -> String {
-    let lines: Vec<String> = list.iter().map(|line| line.map(Text::to_string).unwrap_or_default()).collect();
+    let lines: Vec<String> = list.iter().map(|line| line.map_or_default(Text::to_string)).collect();
     lines.join(" ")
 }
 

@@ -314,7 +314,7 @@ fn a_page_sees_the_edits_below_a_key_that_rust_spells_in_another_way() {
             assert_eq!(seen.to_json()["texts"]["2"], rust.state.texts().get(&two).unwrap().to_string());
             assert_eq!(
                 seen.to_json()["shelves"][ID]["note"].as_str().unwrap_or(""),
-                rust.state.shelves().get(&id).flatten().map(|it| it.note().to_string()).unwrap_or_default()
+                rust.state.shelves().get(&id).flatten().map_or_default(|it| it.note().to_string())
             );
         }
         rust.state.validate().unwrap();

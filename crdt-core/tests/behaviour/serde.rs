@@ -23,11 +23,11 @@ fn there_and_back<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T
     assert_eq!(serde_json::from_str::<T>(&text).unwrap(), *value, "{text}");
     let tree = serde_json::to_value(value).unwrap();
     assert_eq!(serde_json::from_value::<T>(tree).unwrap(), *value);
-    let bytes = postcard::to_allocvec(value).unwrap();
-    assert_eq!(postcard::from_bytes::<T>(&bytes).unwrap(), *value);
+    let bytes = postcard::to_vec(value).unwrap();
+    assert_eq!(postcard::from_bytes_exact::<T>(&bytes).unwrap(), *value);
     // Cut short it is an error, and no panic.
     for length in 0..bytes.len() {
-        assert!(postcard::from_bytes::<T>(&bytes[..length]).is_err());
+        assert!(postcard::from_bytes_exact::<T>(&bytes[..length]).is_err());
     }
 }
 
@@ -147,7 +147,7 @@ fn stamps_and_clocks() {
     let text = serde_json::to_string(&clock).unwrap();
     let again: HybridClock = serde_json::from_str(&text).unwrap();
     assert_eq!(again.last(), clock.last());
-    let again: HybridClock = postcard::from_bytes(&postcard::to_allocvec(&clock).unwrap()).unwrap();
+    let again: HybridClock = postcard::from_bytes_exact(&postcard::to_vec(&clock).unwrap()).unwrap();
     assert_eq!(again.last(), clock.last());
 }
 
@@ -276,9 +276,9 @@ fn values_nested_too_deep_are_refused() {
     assert!(!fits(65) && !fits(10_000));
     // A format without a limit of its own.
     let deep = [[6, 1].repeat(200_000), vec![0]].concat();
-    assert!(postcard::from_bytes::<Value>(&deep).is_err());
+    assert!(postcard::from_bytes_exact::<Value>(&deep).is_err());
     let shallow = [[6, 1].repeat(64), vec![0]].concat();
-    assert!(postcard::from_bytes::<Value>(&shallow).is_ok());
+    assert!(postcard::from_bytes_exact::<Value>(&shallow).is_ok());
     let deeper = [[6, 1].repeat(65), vec![0]].concat();
-    assert!(postcard::from_bytes::<Value>(&deeper).is_err());
+    assert!(postcard::from_bytes_exact::<Value>(&deeper).is_err());
 }

@@ -16,7 +16,7 @@ use crate::sample::Sample;
 type Pages = Tree<Text>;
 
 fn title(tree: &Pages, node: Dot) -> String {
-    tree.get(node).flatten().map(Text::to_string).unwrap_or_default()
+    tree.get(node).flatten().map_or_default(Text::to_string)
 }
 
 fn show(tree: &Pages) -> String {

@@ -73,7 +73,7 @@ fn look(state: &Document) -> String {
 }
 
 fn body(state: &Document) -> String {
-    state.list("all").unwrap().data_at(0).unwrap().text("text").map(ToString::to_string).unwrap_or_default()
+    state.list("all").unwrap().data_at(0).unwrap().text("text").map_or_default(ToString::to_string)
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn erasing_finds_restored_copies_and_leaves_other_fields() {
     save(&mut archive, &replica);
     let _ = replica.edit(delete);
     assert_eq!(archive.erase(&replica.state, &[Step::Field("body".into())]), 14);
-    let stored = String::from_utf8_lossy(&archive.encode()).into_owned();
+    let stored = String::from_utf8_lossy_owned(archive.encode());
     assert!(stored.contains("draft") && !stored.contains("hunter2"));
     assert_eq!([1, 2].map(|id| archive.view(id).unwrap().text("body").unwrap().to_string()), ["key: "; 2]);
 }

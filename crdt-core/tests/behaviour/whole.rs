@@ -45,8 +45,7 @@ fn shown(board: &Board) -> String {
         format!("{}:{}", card.title().values().into_iter().cloned().collect::<String>(), card.votes().value())
     };
     let cards = board.cards().iter().map(|item| card(item.unwrap()));
-    let notes =
-        board.notes().iter().map(|(key, note)| format!("{key}={}", note.map(Text::to_string).unwrap_or_default()));
+    let notes = board.notes().iter().map(|(key, note)| format!("{key}={}", note.map_or_default(Text::to_string)));
     cards.chain(notes).collect::<Vec<_>>().join(" ")
 }
 

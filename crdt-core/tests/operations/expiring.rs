@@ -9,7 +9,7 @@ use super::table::Call;
 
 type Map = ExpiringMap<u64, Counter>;
 
-const LONG: Duration = Duration::from_secs(3_600);
+const LONG: Duration = Duration::from_hours(1);
 /// So many keys expire, one each millisecond from 10 on.
 const SHORT_LIVED: u64 = 20;
 

@@ -87,8 +87,7 @@ impl Network {
     pub(crate) fn pass(&mut self, ms: u64) {
         for _ in 0..ms {
             self.ms += 1;
-            while self.frames.front().is_some_and(|(arrives, ..)| *arrives <= self.ms) {
-                let (_, from, link, frame) = self.frames.pop_front().expect("it has a front");
+            while let Some((_, from, link, frame)) = self.frames.pop_front_if(|(arrives, ..)| *arrives <= self.ms) {
                 if link == ENGINE {
                     (0..self.replicas.len()).for_each(|to| self.deliver(to, ENGINE, &frame));
                 } else {

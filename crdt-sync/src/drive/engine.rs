@@ -119,7 +119,7 @@ impl Default for Ride {
     fn default() -> Self {
         Self {
             patience: Duration::from_millis(500),
-            check_every: Duration::from_secs(3_600),
+            check_every: Duration::from_hours(1),
             cursor_every: Duration::from_secs(5),
             snapshot_after_bytes: 4 << 20,
         }

@@ -28,7 +28,6 @@ pub(crate) mod voters;
 pub(crate) mod wishes;
 
 use std::cell::Cell;
-use std::convert::Infallible;
 use std::future::Future;
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -152,7 +151,7 @@ impl<S: Data> Node<S> {
     /// # Panics
     /// If the closure panics or calls this node. The data does not change, and the node remains usable.
     pub fn edit<R>(&self, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Pending<R> {
-        let Ok(pending) = self.try_edit(|cursor| Ok::<_, Infallible>(f(cursor)));
+        let Ok(pending) = self.try_edit(|cursor| Ok::<_, !>(f(cursor)));
         pending
     }
 

@@ -136,7 +136,7 @@ impl Documents {
 
     /// Logs that a new document was refused, at most once a minute.
     pub(crate) fn note_full(&self) {
-        let rate = Rate { amount: 1, per: Duration::from_secs(60), burst: 1 };
+        let rate = Rate { amount: 1, per: Duration::from_mins(1), burst: 1 };
         if self.warnings.update(|warnings| warnings.spend(1, rate, self.started.elapsed().as_micros() as u64)) {
             warn!("{}", CloseReason::STORE_FULL);
         }

@@ -6,7 +6,7 @@
 use crdt_core::DotSet;
 
 use super::View;
-use crate::model::{Model, StateOf};
+use crate::model::Model;
 
 /// The most runs that a summary or a finish lists.
 const LISTED_RUNS_MAX: usize = 8_192;
@@ -17,8 +17,7 @@ const ID_BYTES: usize = 16;
 /// The most bytes that a frame takes beside its only record.
 const PUSH_HEAD_BYTES: usize = 32;
 
-// Rust 1.90 infers `S` for a method only if the state is a parameter of the block.
-impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
+impl<S: Model> View<'_, S> {
     /// Returns how many bytes of entries, cells or dots fit a frame beside its head and new ids.
     pub(super) fn room(&self) -> usize {
         self.frame_bytes_max - (self.frame_bytes_max / 4).min(4_096)

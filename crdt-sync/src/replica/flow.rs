@@ -167,7 +167,7 @@ impl<S: Model> Replica<S> {
                     // Tell the caller which voters are in reach, and which guarantees a read here has without a
                     // majority.
                     let mut heard = self.view().linked_voters();
-                    heard.extend(Some(self.id()).filter(|_| self.votes()));
+                    heard.extend(self.votes().then_some(self.id()));
                     let outcome =
                         Outcome::NoMajority { heard, of: self.view().majority(), best: self.achieved(None, now) };
                     self.events.push_back(Event::Answered { call, outcome });

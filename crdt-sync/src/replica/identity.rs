@@ -23,7 +23,7 @@ use crate::types::few::Few;
 use crate::types::{Config, Durability, Event, Now, Role, Steady};
 
 /// Forged dots must not burn ids without end.
-const FRESH_ID_EVERY: Duration = Duration::from_secs(60);
+const FRESH_ID_EVERY: Duration = Duration::from_mins(1);
 
 pub(super) struct Identity {
     writer: Writer,

@@ -143,7 +143,7 @@ impl<S: Model> Links<S> {
 
     /// Changes a peer. Returns the default if its link is down.
     fn change<R: Default>(&mut self, link: PeerId, f: impl FnOnce(&mut Peer) -> R) -> R {
-        self.peers.get_mut(&link).map(f).unwrap_or_default()
+        self.peers.get_mut(&link).map_or_default(f)
     }
 
     /// Adds a link that has come up, and notes which kinds of links there have been.

@@ -3,7 +3,6 @@
 //! A session's *token* names the newest edits that its client has read and written, by their dots. A replica that has
 //! those dots also has all their causes. A *ticket* names the write to the store after which a result may be shown.
 
-use core::convert::Infallible;
 use core::fmt;
 
 use crdt_core::{Dot, DotSet, DotStore};
@@ -143,7 +142,7 @@ impl Session {
         now: Now,
         f: impl FnOnce(&mut S::Cursor<'_>) -> R,
     ) -> Result<(R, Ticket), SessionError> {
-        match self.try_edit(replica, now, |cursor| Ok::<_, Infallible>(f(cursor)))? {
+        match self.try_edit(replica, now, |cursor| Ok::<_, !>(f(cursor)))? {
             Ok(answer) => Ok(answer),
             Err(never) => match never {},
         }

@@ -64,10 +64,10 @@ impl View<'_> {
     /// Returns whether this replica is in a group so large that some of its links are not near.
     #[inline]
     pub(super) fn has_far_links(&self) -> bool {
-        #[cfg(feature = "drive")]
-        return self.has_far_links;
-        #[cfg(not(feature = "drive"))]
-        false
+        cfg_select! {
+            feature = "drive" => self.has_far_links,
+            _ => false,
+        }
     }
 
     /// Returns the dots of the edits that were made with this store.

@@ -145,10 +145,10 @@ impl Voting {
     /// Returns whether a sequencer decides the slots, and not the voters.
     #[inline(always)]
     pub(super) fn is_sequenced(&self) -> bool {
-        #[cfg(feature = "drive")]
-        return self.sequencer().is_some();
-        #[cfg(not(feature = "drive"))]
-        false
+        cfg_select! {
+            feature = "drive" => self.sequencer().is_some(),
+            _ => false,
+        }
     }
 
     #[cfg(feature = "drive")]
@@ -308,7 +308,7 @@ impl Voting {
 
     /// Returns the links of the clients that have asked this relay for its voters, and are told of changes.
     pub(super) fn followers(&self) -> Vec<PeerId> {
-        self.relay().map_or_else(Vec::new, |relay| relay.followers.iter().map(|(link, ())| *link).collect())
+        self.relay().map_or_default(|relay| relay.followers.iter().map(|(link, ())| *link).collect())
     }
 
     #[cfg(feature = "relay")]

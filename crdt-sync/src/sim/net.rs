@@ -192,6 +192,8 @@ impl Topology {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
 
     fn arrivals(kind: LinkKind, weather: &Weather) -> Vec<Option<u64>> {
@@ -238,7 +240,7 @@ mod tests {
     fn a_cut_stops_one_direction() {
         let mut link = Link::new(LinkKind::Stream, 0, 1, Chance::new(3));
         link.cut[1] = true;
-        assert!(matches!(link.send(0, &[1], 0, &Weather::fair()), Fate::Arrives(..)));
+        assert_matches!(link.send(0, &[1], 0, &Weather::fair()), Fate::Arrives(..));
         assert_eq!(link.send(1, &[2], 0, &Weather::fair()), Fate::Stalls);
         assert_eq!(link.stalled[1], [[2]]);
         link.kind = LinkKind::Datagram;

@@ -547,7 +547,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             fresh
         };
         let mut seed = [0; 32];
-        seed.chunks_exact_mut(8).for_each(|word| word.copy_from_slice(&self.chance.draw().to_le_bytes()));
+        seed.as_chunks_mut().0.fill_with(|| self.chance.draw().to_le_bytes());
 
         let place = &mut self.nodes[node];
         let loaded = place.disk.load();

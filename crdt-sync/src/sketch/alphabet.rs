@@ -39,7 +39,7 @@ impl Alphabet {
             }
             let mut ids: Vec<_> = last_counters.iter().map(|(id, _)| (tail(*id, wide), *id)).collect();
             ids.order();
-            let are_distinct = ids.windows(2).all(|pair| pair[0].0 != pair[1].0);
+            let are_distinct = ids.array_windows().all(|[one, next]| one.0 != next.0);
             are_distinct.then(|| Self { wide, ids, dots: dots.clone() })
         })
     }

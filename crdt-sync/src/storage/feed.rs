@@ -124,7 +124,7 @@ impl Feed {
     }
 
     pub(crate) fn push(&mut self, dots: &DotSet, changes: &[Change], rows: &mut Rows) {
-        let content = postcard::to_allocvec(&(dots, changes)).expect("postcard can write dots and changes");
+        let content = postcard::to_vec(&(dots, changes)).expect("postcard can write dots and changes");
         let cursor = self.append(&content);
         rows.insert(cursor.number, Some([&cursor.check.to_be_bytes()[..], &content].concat()));
         self.keep_budget(rows);

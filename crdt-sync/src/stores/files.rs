@@ -17,13 +17,9 @@ pub(crate) struct Unnamed(PathBuf);
 impl Unnamed {
     /// Reserves a temporary name beside `path`, and removes any stale file of that name. The caller creates the file.
     pub(crate) fn beside(path: &Path) -> Self {
-        let named = |number: u32| {
-            let mut new = path.as_os_str().to_owned();
-            new.push(match number {
-                0 => format!(".new-{}", process::id()),
-                _ => format!(".new-{}-{number}", process::id()),
-            });
-            PathBuf::from(new)
+        let named = |number: u32| match number {
+            0 => path.with_added_extension(format!("new-{}", process::id())),
+            _ => path.with_added_extension(format!("new-{}-{number}", process::id())),
         };
 
         // Threads that make a file of the same name do not write into each other's.
@@ -71,7 +67,7 @@ fn names_in_use() -> MutexGuard<'static, BTreeSet<PathBuf>> {
 /// Makes the name of a new file durable.
 #[cfg(unix)]
 pub(crate) fn sync_folder_of(path: &Path) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder = path.parent().filter(|folder| !folder.is_empty()).unwrap_or(Path::new("."));
     fs::File::open(folder)?.sync_all()
 }
 

@@ -39,7 +39,7 @@ pub(crate) fn open_no_link(path: &Path, options: &fs::OpenOptions) -> io::Result
 
 /// Creates a folder that other users can't enter, unless it exists. If root does so, it goes to the owner of its parent.
 pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
-    let missing = path.ancestors().take_while(|folder| !folder.as_os_str().is_empty() && !folder.is_dir());
+    let missing = path.ancestors().take_while(|folder| !folder.is_empty() && !folder.is_dir());
     for folder in Vec::from_iter(missing).into_iter().rev() {
         match if folder == path { system::create_private_folder(folder) } else { fs::create_dir(folder) } {
             Ok(()) => give_to_folder_owner(folder),
@@ -69,7 +69,7 @@ pub(crate) fn share_in_public_folder(file: &File, folder: &Path) {
 
 /// Returns the folder that contains `path`, which is `.` for a bare file name.
 pub(crate) fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+    path.parent().filter(|folder| !folder.is_empty()).unwrap_or(Path::new("."))
 }
 
 #[cfg(unix)]

@@ -33,7 +33,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use crdt_core::DotSet;
-use redb::{Builder, Database, ReadableDatabase};
+use redb::{Builder, Database, ReadableDatabase, ReadableTable as _};
 
 #[cfg(any(feature = "documents", feature = "relay"))]
 pub(crate) use self::export::write_backup;
@@ -45,8 +45,8 @@ pub(crate) use self::rescue::{free_name, intact_state, salvaged};
 #[cfg(all(test, feature = "relay"))]
 pub(crate) use self::tests::{AnyBatch, meta};
 
-use self::fault::in_store;
-use self::key::{Key, key};
+use self::fault::{Failure, in_store};
+use self::key::key;
 use self::tables::{ENGINE, LOG, LOG_INDEX, SMALL, Tables};
 use super::files::Unnamed;
 use super::restore_marker::{Marker, Memo, Written, held_against_memo};
@@ -54,7 +54,7 @@ use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
 use crate::types::StorageError;
 use crate::types::StorageFault;
 
-/// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`, which needs Rust 1.90.
+/// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`.
 ///
 /// Each [`commit`](Storage::commit) uses one transaction and one flush for all its batches. Its cost depends on the
 /// size of the change and not on the size of the store. Opening a store reads and verifies the whole file. At most 16 MiB
@@ -103,7 +103,7 @@ impl RedbStorage {
                 Err(error) => return Err(error.into()),
             };
             if length.unwrap_or(0) == 0 && marker.commits() > 0 {
-                return Err(StorageFault::Missing { commits: marker.commits() });
+                return Err(StorageFault::Missing { commits: marker.commits() }.into());
             }
             if length.is_none() {
                 make(path)?;
@@ -112,7 +112,7 @@ impl RedbStorage {
         })
     }
 
-    fn with_database(path: &Path, database: Database, marker: Marker) -> Result<Self, StorageFault> {
+    fn with_database(path: &Path, database: Database, marker: Marker) -> Result<Self, Failure> {
         let commits = look::commits(&database.begin_read()?)?.unwrap_or(0);
         migrate::migrate(&database, commits)?;
         Ok(Self {
@@ -144,7 +144,7 @@ impl RedbStorage {
 
     /// Commits these batches, and the position in an external message log if there is one, in one durable transaction.
     /// Then it brings the marker and the memo up to date.
-    fn write(&mut self, batches: &[Batch], cursor: Option<&[u8]>) -> Result<(), StorageFault> {
+    fn write(&mut self, batches: &[Batch], cursor: Option<&[u8]>) -> Result<(), Failure> {
         let commits = self.commits + 1;
 
         // A new number goes to the marker file first. That keeps the old one too, so both sides of a crash match.
@@ -172,7 +172,7 @@ impl RedbStorage {
 
     /// Reads the records of the log that have any of these dots, up to `bytes_max` bytes. The first one is returned at
     /// any size, or it could never be read.
-    fn read_records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageFault> {
+    fn read_records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, Failure> {
         let read = self.database().begin_read()?;
         let (Some(index), Some(log)) = (look::table(&read, LOG_INDEX)?, look::table(&read, LOG)?) else {
             return Ok(Vec::new());
@@ -182,8 +182,8 @@ impl RedbStorage {
         let mut bytes = 0;
         for (replica, first, last) in dots.runs() {
             // A record that began earlier may reach into the run.
-            let before = index.range::<&Key>(&key(replica, 0)..&key(replica, first))?.next_back();
-            for row in before.into_iter().chain(index.range::<&Key>(&key(replica, first)..=&key(replica, last))?) {
+            let before = index.range(&key(replica, 0)..&key(replica, first))?.next_back();
+            for row in before.into_iter().chain(index.range(&key(replica, first)..=&key(replica, last))?) {
                 let (at, entry) = row?;
                 let entry = look::log_entry(*at.value(), entry.value())?;
                 // Skip an earlier record that ends before this run, and one that the previous run has found.
@@ -240,7 +240,7 @@ impl fmt::Debug for RedbStorage {
 impl Storage for RedbStorage {
     fn load(&mut self) -> Result<Loaded, StorageError> {
         in_store(&self.path, || match self.poisoned {
-            true => Err(StorageFault::Poisoned),
+            true => Err(StorageFault::Poisoned.into()),
             false => {
                 let loaded = look::load(&self.database().begin_read()?, &self.marker)?;
                 Ok(held_against_memo(loaded, &self.marker, self.memo.as_ref(), self.commits))
@@ -277,7 +277,7 @@ impl Storage for RedbStorage {
 }
 
 /// Makes a whole new file under another name first: one that a crash cut in the making could not be opened again.
-fn make(path: &Path) -> Result<(), StorageFault> {
+fn make(path: &Path) -> Result<(), Failure> {
     let new = Unnamed::beside(path);
     drop(Database::create(new.path())?);
     match new.take_name(path) {

@@ -201,7 +201,7 @@ impl Bounds {
     fn search(self) -> Search {
         let mut config = Config::new(ScopeId::from_bytes([1; 16]));
         config.voters = Voters::new((0..VOTERS).map(id)).ok();
-        config.faults = self.fault.map(Into::into).unwrap_or_default();
+        config.faults = self.fault.map_or_default(Into::into);
         Search { bounds: self, config, met: Default::default() }
     }
 

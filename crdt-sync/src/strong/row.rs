@@ -89,6 +89,8 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], DecodeErrorKind> {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crdt_core::{Causal, DotSet, OrSet, Timestamp, Writer};
 
@@ -112,7 +114,7 @@ mod tests {
             assert_eq!(Vote::decode(data, &row), Ok(vote));
             for length in (0..row.len()).filter(|length| *length != 26) {
                 let cut = Vote::decode(data, &row[..length]);
-                assert!(matches!(cut, Err(OpenError::Broken { what: "vote", .. })), "cut to {length}");
+                assert_matches!(cut, Err(OpenError::Broken { what: "vote", .. }), "cut to {length}");
             }
         }
     }

@@ -25,8 +25,8 @@ impl ScopeId {
     #[must_use]
     pub fn named(name: &str) -> Self {
         let mut bytes = [0; 16];
-        for (seed, half) in (0..).zip(bytes.chunks_exact_mut(8)) {
-            half.copy_from_slice(&xxh3_64_with_seed(name.as_bytes(), seed).to_be_bytes());
+        for (seed, half) in (0..).zip(bytes.as_chunks_mut().0) {
+            *half = xxh3_64_with_seed(name.as_bytes(), seed).to_be_bytes();
         }
         Self(bytes)
     }

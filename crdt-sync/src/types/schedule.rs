@@ -12,7 +12,7 @@ pub(crate) struct Draw(u64);
 
 impl Draw {
     pub(crate) fn new(seed: [u8; 32]) -> Self {
-        let words = seed.chunks_exact(8).map(|word| u64::from_le_bytes(word.try_into().expect("8 bytes")));
+        let words = seed.as_chunks().0.iter().copied().map(u64::from_le_bytes);
         let mut draw = Self(0);
         for word in words {
             draw.0 ^= word;

@@ -271,6 +271,8 @@ impl std::error::Error for TokenError {}
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
 
     const SCOPE: ScopeId = ScopeId::from_bytes(*b"tokens are short");
@@ -321,8 +323,9 @@ mod tests {
                         others += 1;
                     }
                     Err(error) => {
-                        assert!(
-                            matches!((bit, &error), (1..4, TokenError::Newer(_)) | (0 | 4.., TokenError::Format)),
+                        assert_matches!(
+                            (bit, &error),
+                            (1..4, TokenError::Newer(_)) | (0 | 4.., TokenError::Format),
                             "{error}"
                         );
                         refused += 1;

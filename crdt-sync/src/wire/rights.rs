@@ -31,8 +31,7 @@ pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     pub entry: D,
 }
 
-// Rust 1.90 infers `S` for a method only if the delta is a parameter of the block.
-impl<S: Model, D: DeltaOf<Model = S> + DeltaOps<S>> AskRights<S, D> {
+impl<S: Model> AskRights<S> {
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         [self.of, self.to].into_iter().chain(self.entry.own().runs().map(|(id, ..)| id)).for_each(take);
     }
@@ -45,9 +44,7 @@ impl<S: Model, D: DeltaOf<Model = S> + DeltaOps<S>> AskRights<S, D> {
         to.varint(self.amount);
         self.entry.write_entries_to(to);
     }
-}
 
-impl<S: Model> AskRights<S> {
     /// Decodes the question. Fails unless it has exactly one entry, which shows where the counter lies.
     pub(crate) fn read(data: DataType<S>, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let of = from.replica()?;

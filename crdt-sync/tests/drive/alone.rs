@@ -7,7 +7,7 @@ use crdt_sync::{Ack, EditError, Level, LevelError};
 
 use super::relay::{board, relay};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn calls_wait_until_the_relay_has_said_whether_it_votes() {

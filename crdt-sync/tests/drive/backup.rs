@@ -1,6 +1,7 @@
 //! Backups of nodes that run, what becomes of them, and stores that were damaged or put back.
 #![cfg(all(feature = "drive", feature = "redb"))]
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +38,7 @@ fn meet(a: &Node<Names>, b: &Node<Names>) {
     let digest = |node: &Node<Names>| (node.received(), node.read_causal(crdt_core::Causal::content_digest));
     let start = Instant::now();
     while digest(a) != digest(b) {
-        assert!(start.elapsed() < Duration::from_secs(60), "they do not become equal");
+        assert!(start.elapsed() < Duration::from_mins(1), "they do not become equal");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
@@ -80,7 +81,7 @@ fn a_backup_of_a_node_that_edits_has_all_that_was_acknowledged_and_lives_on_besi
     assert!(names(&node).contains("made by the restored one") && names(&restored).contains("made by the first"));
     let _link = crate::presence::link(&node, &restored);
     assert!(
-        restored.spread(1, Duration::from_secs(60)).wait() && restored.health().unshared == 0,
+        restored.spread(1, Duration::from_mins(1)).wait() && restored.health().unshared == 0,
         "its original is a peer"
     );
     for events in &mut heard {
@@ -106,7 +107,7 @@ fn a_backup_put_where_the_store_was_takes_a_fresh_id_and_gets_back_what_its_peer
     node.close().wait().unwrap();
 
     let refused = RedbStorage::restore(&copy, &path).unwrap_err();
-    assert!(matches!(refused.fault(), StorageFault::Io(_)), "a store that is there is never overwritten: {refused}");
+    assert_matches!(refused.fault(), StorageFault::Io(_), "a store that is there is never overwritten: {refused}");
     std::fs::remove_file(&path).unwrap();
     RedbStorage::restore(&copy, &path).unwrap();
     let restored = open(&path);
@@ -154,12 +155,12 @@ fn a_backup_that_cannot_be_made_says_why_and_the_node_goes_on() {
     add(&node, "on");
     node.close().wait().unwrap();
     let late = other.backup(folder.path().join("late")).wait();
-    assert!(matches!(late, Err(NodeError::Closed)), "{late:?}");
+    assert_matches!(late, Err(NodeError::Closed));
 
     let memory = Node::<Names>::open(MemoryStorage::new(), config()).unwrap();
     let unsupported = memory.backup(folder.path().join("memory")).wait();
     let Err(NodeError::Store(error)) = unsupported else { panic!("{unsupported:?}") };
-    assert!(matches!(error.fault(), StorageFault::Unsupported), "{error}");
+    assert_matches!(error.fault(), StorageFault::Unsupported, "{error}");
     let left: BTreeSet<_> = std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(left.len(), 3, "the store, its marker and what was there: {left:?}");
 }
@@ -238,7 +239,7 @@ fn what_a_damaged_store_lacks_is_removed_nowhere_and_comes_back_from_a_peer() {
     overwrite_a_page(&path);
 
     let refused = RedbStorage::open(&path).unwrap_err();
-    assert!(matches!(refused.fault(), StorageFault::Damaged(_)), "{refused}");
+    assert_matches!(refused.fault(), StorageFault::Damaged(_), "{refused}");
     let said = refused.to_string();
     assert!(said.starts_with(path.to_str().unwrap()) && said.contains("RedbStorage::rescue"), "{said}");
 
@@ -275,7 +276,7 @@ fn a_rescued_store_makes_no_read_miss_an_edit() {
     meet(&open(&path), &behind);
     let mut session = behind.resume(token).unwrap();
     let read = session.read(Level::session(), Duration::from_millis(50), OrSet::len).wait();
-    assert!(matches!(read, Err(ReadError::NotYet { .. })), "{read:?}");
+    assert_matches!(read, Err(ReadError::NotYet { .. }));
     meet(&behind, &ahead);
     assert_eq!(session.read(Level::session(), within, OrSet::len).wait().unwrap().value, all.len());
 }
@@ -294,14 +295,14 @@ fn a_salvage_adds_what_no_peer_had_and_nothing_that_was_removed() {
     let damaged = RedbStorage::rescue(&path).unwrap().unwrap().set_aside;
     let node = open(&path);
     meet(&node, &peer);
-    assert!(matches!(RedbStorage::salvage::<Names>(&path, &damaged).unwrap_err().fault(), StorageFault::InUse));
+    assert_matches!(RedbStorage::salvage::<Names>(&path, &damaged).unwrap_err().fault(), StorageFault::InUse);
     node.close().wait().unwrap();
 
     let other = folder.path().join("other");
     let stranger = Node::<Names>::open(RedbStorage::open(&other).unwrap(), Config::new(ScopeId::named("other")));
     stranger.unwrap().close().wait().unwrap();
     for refused in [RedbStorage::salvage::<Names>(&other, &damaged), RedbStorage::salvage::<Counter>(&path, &damaged)] {
-        assert!(matches!(refused.unwrap_err().fault(), StorageFault::Foreign(_)));
+        assert_matches!(refused.unwrap_err().fault(), StorageFault::Foreign(_));
     }
     assert!(RedbStorage::salvage::<Names>(&path, folder.path().join("no such file")).is_err());
     assert_eq!([(); 2].map(|()| RedbStorage::salvage::<Names>(&path, &damaged).unwrap()), [1, 0]);
@@ -380,7 +381,7 @@ fn an_empty_or_missing_file_beside_a_marker_is_an_error_that_says_what_to_do() {
     for lose in lose {
         lose();
         let refused = RedbStorage::open(&path).unwrap_err();
-        assert!(matches!(refused.fault(), StorageFault::Missing { commits } if *commits > 1), "{refused}");
+        assert_matches!(refused.fault(), StorageFault::Missing { commits } if *commits > 1, "{refused}");
         assert!(refused.to_string().contains("remove the marker"), "{refused}");
     }
     assert!(!path.exists(), "nothing was made in its place");
@@ -408,7 +409,7 @@ fn a_store_whose_first_page_is_damaged_can_be_rescued() {
             assert!(refused.to_string().contains("rescue"), "{number}: {refused}");
         }
     }
-    assert!(matches!(RedbStorage::open(&path).unwrap_err().fault(), StorageFault::Damaged(_)));
+    assert_matches!(RedbStorage::open(&path).unwrap_err().fault(), StorageFault::Damaged(_));
     assert!(RedbStorage::rescue(&path).unwrap().is_some());
     assert!(names(&open(&path)).is_empty());
 }

@@ -19,7 +19,7 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 
 use super::relay::{Board, board, greeted, note, relay, until};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 /// A way to a server that counts its sockets, and can be cut.
 struct Line {

@@ -1,5 +1,7 @@
 //! Commits at nodes that run, over real sockets.
 
+use std::assert_matches;
+use std::mem::DropGuard;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
@@ -11,7 +13,7 @@ use super::Names;
 use super::levels::{listen, voter_of};
 
 const SOON: Duration = Duration::from_millis(200);
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 type Services = Vec<blocking::Service>;
 
@@ -59,16 +61,10 @@ fn a_name_that_all_want_at_once_has_one_owner() {
 /// A closure that changes nothing runs again after the node has caught up. Its first result is dropped in between.
 #[test]
 fn the_result_of_an_earlier_run_may_call_the_node_when_it_is_dropped() {
-    struct ReadsOnDrop<'n>(&'n Node<Names>);
-    impl Drop for ReadsOnDrop<'_> {
-        fn drop(&mut self) {
-            self.0.read(|_| ());
-        }
-    }
     let ((nodes, _services, _links), mut runs) = (voters(), 0);
     let commit = nodes[0].commit(LONG, |_| {
         runs += 1;
-        Ok::<_, ()>(ReadsOnDrop(&nodes[0]))
+        Ok::<_, ()>(DropGuard::new(&nodes[0], |node| node.read(|_| ())))
     });
     assert!(commit.wait().is_ok());
     assert_eq!(runs, 2);
@@ -103,9 +99,9 @@ fn a_minority_says_so_in_time_and_edits_go_on() {
     drop((services, links));
     super::soon(|| !nodes.iter().any(|node| node.health().is_well()));
     let start = Instant::now();
-    assert!(matches!(claim(&nodes[2], "ben", SOON), Err(CommitError::NoMajority)));
+    assert_matches!(claim(&nodes[2], "ben", SOON), Err(CommitError::NoMajority));
     // Whether the name is still taken is a question, too.
-    assert!(matches!(claim(&nodes[2], "ada", SOON), Err(CommitError::NoMajority)));
+    assert_matches!(claim(&nodes[2], "ada", SOON), Err(CommitError::NoMajority));
     assert!(start.elapsed() < LONG, "{:?}", start.elapsed());
     nodes[2].edit(|names| names.insert("offline")).wait().unwrap();
     assert!(nodes[2].read(|names| names.contains("offline") && !names.contains("ben")));
@@ -113,7 +109,7 @@ fn a_minority_says_so_in_time_and_edits_go_on() {
     let (_listening, address) = listen(&nodes[0]);
     let _link = blocking::connect(&nodes[2], address).unwrap();
     claim(&nodes[2], "ben", LONG).unwrap();
-    assert!(matches!(claim(&nodes[0], "ben", LONG), Err(CommitError::Refused("taken"))));
+    assert_matches!(claim(&nodes[0], "ben", LONG), Err(CommitError::Refused("taken")));
     let Health { edits, .. } = nodes[1].health();
     assert_eq!(edits, Ok(()));
 }
@@ -145,5 +141,5 @@ fn a_commit_that_is_neither_awaited_nor_dropped_holds_others_up_for_its_time_onl
 #[test]
 fn without_voters_there_is_no_order() {
     let refused = claim(&super::node(), "ada", LONG);
-    assert!(matches!(refused, Err(CommitError::Node(NodeError::Refused(EditError::NoOrder)))), "{refused:?}");
+    assert_matches!(refused, Err(CommitError::Node(NodeError::Refused(EditError::NoOrder))));
 }

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::relay::{Running, relay};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 const RULES: &str = "wildcards = true\n[api]\nadmins = ['a word that only admins know']\n[versions]\n[documents.'*']\ntokens = 'writer'\nreaders = 'reader'";
 
 crdt_core::fields! { struct Note { title: Text, marks: OrSet<u64>, zoom: LwwRegister<Float> } }

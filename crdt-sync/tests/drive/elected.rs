@@ -1,5 +1,6 @@
 //! Commits that relays decide.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use tokio::net::TcpListener;
 use super::relay::{Board, until};
 
 pub(super) const SERVER: &str = "only servers know this";
-pub(super) const LONG: Duration = Duration::from_secs(60);
+pub(super) const LONG: Duration = Duration::from_mins(1);
 
 /// Relays of which the first three are to vote. None of them is started yet.
 pub(super) struct Electorate {
@@ -79,9 +80,9 @@ async fn relays_that_vote_give_a_name_to_one_client_also_when_one_of_them_is_gon
         })
     };
     let claims = futures_util::future::join(claim(&one, "ada", "one"), claim(&two, "ada", "two")).await;
-    assert!(
-        matches!(claims, (Ok(()), Err(CommitError::Refused("taken"))) | (Err(CommitError::Refused("taken")), Ok(()))),
-        "{claims:?}"
+    assert_matches!(
+        claims,
+        (Ok(()), Err(CommitError::Refused("taken"))) | (Err(CommitError::Refused("taken")), Ok(()))
     );
     // The vote of a new document counts once its relay has heard from both others.
     for (_, relay) in &relays {
@@ -94,7 +95,7 @@ async fn relays_that_vote_give_a_name_to_one_client_also_when_one_of_them_is_gon
     claim(&two, "ben", "two").await.unwrap();
     let read = one.read_at(Level::linearizable(), LONG, |board| board.notes().len()).await.unwrap();
     assert_eq!(read.value, 2);
-    assert!(matches!(claim(&one, "ben", "one").await, Err(CommitError::Refused("taken"))));
+    assert_matches!(claim(&one, "ben", "one").await, Err(CommitError::Refused("taken")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

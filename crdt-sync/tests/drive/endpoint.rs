@@ -11,7 +11,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use super::relay::{board, relay};
 use super::rights::hook;
 
-const LONG: std::time::Duration = std::time::Duration::from_secs(60);
+const LONG: std::time::Duration = std::time::Duration::from_mins(1);
 
 fn with_errors(endpoint: Endpoint) -> (Endpoint, UnboundedReceiver<String>) {
     let (tell, errors) = unbounded_channel();

@@ -4,6 +4,7 @@ mod hosted;
 mod requests;
 mod server;
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -134,7 +135,7 @@ async fn only_a_link_acknowledges_an_edit_and_links_go_on_without_the_server() {
     a.edit(|names| names.insert("first")).await.unwrap();
     until(|| b.read(|names| names.contains("first"))).await;
     let unknown = a.edit(|names| names.insert("second")).acked(Ack::Peers(1), Duration::from_millis(500)).await;
-    assert!(matches!(unknown, Err(AckError::Unknown { .. })), "{unknown:?}");
+    assert_matches!(unknown, Err(AckError::Unknown { .. }));
     until(|| b.read(|names| names.contains("second"))).await;
     assert!(!a.spread(1, Duration::from_millis(100)).await);
 

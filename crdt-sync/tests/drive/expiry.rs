@@ -13,7 +13,7 @@ crdt_core::fields! {
     struct Gate { hits: ExpiringMap<u64, Counter>, sessions: ExpiringMap<String, LwwRegister<String>> }
 }
 
-const HOUR: Duration = Duration::from_secs(3_600);
+const HOUR: Duration = Duration::from_hours(1);
 
 fn gate() -> Node<Gate> {
     Node::open(MemoryStorage::new(), config()).unwrap()

@@ -1,5 +1,6 @@
 //! The change feed of a node that runs.
 
+use std::assert_matches;
 use std::future::Future as _;
 use std::pin::Pin;
 use std::sync::mpsc::channel;
@@ -12,7 +13,7 @@ use crdt_sync::{Config, FeedCursor, FeedError, MemoryStorage, RedbStorage};
 use crate::presence::link;
 use crate::{Names, config, node};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 
 fn fed() -> Config {
     Config { feed_bytes_max: Some(1 << 20), ..config() }
@@ -23,8 +24,8 @@ fn entries_and_cursor_survive_a_restart_and_are_in_a_backup() {
     let folder = tempfile::tempdir().unwrap();
     let open = |name| Node::<Names>::open(RedbStorage::open(folder.path().join(name)).unwrap(), fed()).unwrap();
     let (here, peer) = (open("store"), node());
-    assert!(matches!(peer.feed_after(FeedCursor::default(), 1, PATIENCE).wait(), Err(FeedError::Off)));
-    assert!(matches!(here.feed_after(FeedCursor::default(), 1, PATIENCE).wait(), Err(FeedError::StartAnew)));
+    assert_matches!(peer.feed_after(FeedCursor::default(), 1, PATIENCE).wait(), Err(FeedError::Off));
+    assert_matches!(here.feed_after(FeedCursor::default(), 1, PATIENCE).wait(), Err(FeedError::StartAnew));
     let ((), start) = here.feed_start(|_| ()).wait().unwrap();
     assert_eq!(here.feed_after(start, 9, Duration::from_millis(10)).wait().unwrap(), []);
 

@@ -1,5 +1,6 @@
 //! Followers of one key or path.
 
+use std::assert_matches;
 use std::net::TcpListener;
 use std::pin::pin;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use crdt_sync::drive::{ErrorKind, Node, NodeError, blocking};
 use super::{config, soon};
 
 const NOW: Duration = Duration::ZERO;
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 
 fields! {
     struct Shared {
@@ -123,7 +124,7 @@ fn a_task_is_woken_by_its_path_and_by_the_end_of_the_node() {
     let before = wakes.0.load(SeqCst);
     node.close().wait().unwrap();
     assert!(wakes.0.load(SeqCst) > before);
-    assert!(matches!(pin!(follower.next()).poll(context), Poll::Ready(Err(NodeError::Closed))));
+    assert_matches!(pin!(follower.next()).poll(context), Poll::Ready(Err(NodeError::Closed)));
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn a_node_tells_of_its_overruled_edit_and_a_later_watcher_finds_it() {
     let mut events = here.subscribe();
     assert_eq!(here.watch_conflicts(Shape::new(Type::Any)), []);
     carry(&there, &here);
-    let told = std::iter::from_fn(|| events.wait(Duration::from_secs(60)))
+    let told = std::iter::from_fn(|| events.wait(Duration::from_mins(1)))
         .find_map(|event| if let Event::Conflicts(told) = event { Some(told) } else { None })
         .unwrap();
     assert_eq!([&told[0].written, &told[0].shown].map(|it| it.to_value()), ["Monday".into(), "Friday".into()]);

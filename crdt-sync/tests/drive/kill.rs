@@ -94,7 +94,7 @@ fn writer() {
         for thread in 0..THREADS {
             let (node, life) = (&node, &life);
             scope.spawn(move || {
-                for number in 0.. {
+                for number in 0..u64::MAX {
                     let word = format!("{life}.{thread}.{number}");
                     tell(&format!("begin {word}"));
                     node.edit(|set| set.insert(word.as_str())).wait().unwrap();
@@ -146,7 +146,7 @@ fn live(store: &Path, peer: &str, life: usize, kill_after: Duration) -> Life {
         }
         told
     });
-    started.recv_timeout(Duration::from_secs(60)).expect("the writer starts");
+    started.recv_timeout(Duration::from_mins(1)).expect("the writer starts");
     std::thread::sleep(kill_after);
     // SIGKILL, or what the system has for it.
     child.kill().unwrap();
@@ -192,7 +192,7 @@ fn a_killed_process_loses_nothing_that_it_acknowledged() {
     let _connection = blocking::connect(&node, peer).unwrap();
     let start = Instant::now();
     while mirror.read_causal(Causal::content_digest) != node.read_causal(Causal::content_digest) {
-        assert!(start.elapsed() < Duration::from_secs(60), "the two do not come together");
+        assert!(start.elapsed() < Duration::from_mins(1), "the two do not come together");
         std::thread::sleep(Duration::from_millis(20));
     }
     while let Some(event) = heard.wait(Duration::ZERO) {

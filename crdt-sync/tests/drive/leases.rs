@@ -1,5 +1,6 @@
 //! Leases: one node at a time does what only one may do.
 
+use std::assert_matches;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,7 @@ use super::soon;
 crdt_core::fields! { pub struct Office { letters: Counter, jobs: Red<Leases>, seats: GMap<String, BoundedCounter> } }
 
 const LASTS: Duration = Duration::from_secs(3);
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn lease(node: &Node<Office>, job: &str, within: Duration) -> Result<Lease, LeaseError> {
     node.lease(|office| office.jobs(), job, LASTS, within).wait()
@@ -23,14 +24,11 @@ fn a_lease_renews_itself_and_goes_on_when_it_is_dropped() {
     let (nodes, _services, _links) = voters_of::<Office>();
     let first = lease(&nodes[0], "post", LONG).unwrap();
     let refused = lease(&nodes[1], "post", LASTS / 10);
-    assert!(matches!(refused, Err(LeaseError::Held { by }) if by == nodes[0].id()), "{refused:?}");
+    assert_matches!(refused, Err(LeaseError::Held { by }) if by == nodes[0].id());
     let other = lease(&nodes[1], "phone", LONG).unwrap();
     let refused = lease(&nodes[2], "post", LASTS * 3 / 2);
     assert!(refused.is_err() && first.is_held() && other.is_held());
-    assert!(
-        matches!(lease(&nodes[0], "post", LASTS / 10), Err(LeaseError::Held { .. })),
-        "not even the same node twice"
-    );
+    assert_matches!(lease(&nodes[0], "post", LASTS / 10), Err(LeaseError::Held { .. }), "not even the same node twice");
 
     let fence = first.fence();
     std::thread::scope(|scope| {
@@ -57,7 +55,7 @@ fn who_is_cut_off_has_no_lease_when_the_next_one_gets_it() {
     let next = lease(&nodes[0], "post", LONG).unwrap();
     assert!(!first.is_held() && next.is_held() && next.fence() > first.fence());
     println!("taken over after {:?}", cut.elapsed());
-    assert!(matches!(lease(&nodes[2], "post", LASTS / 10), Err(LeaseError::Held { .. } | LeaseError::NoMajority)));
+    assert_matches!(lease(&nodes[2], "post", LASTS / 10), Err(LeaseError::Held { .. } | LeaseError::NoMajority));
     // It holds on to nothing when its node is gone.
     let node = nodes.into_iter().next().unwrap();
     node.close().wait().unwrap();

@@ -1,5 +1,6 @@
 //! Reads and edits that say what they rely on, at nodes that run.
 
+use std::assert_matches;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crdt_sync::{
 use super::{Names, config};
 
 const SOON: Duration = Duration::from_millis(50);
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn id(voter: u128) -> ReplicaId {
     ReplicaId::from_u128(voter)
@@ -66,7 +67,7 @@ fn a_client_finds_its_own_edits_at_the_next_node_or_hears_that_they_have_not_arr
     assert_eq!((missing, best.value), (here.received(), false));
     assert!(!best.achieved.guarantees.read_your_writes && best.achieved.guarantees != Guarantees::ALL);
     let refused = session.edit(SOON, |set| set.insert("after")).wait();
-    assert!(matches!(refused, Err(WriteError::NotYet { .. })), "{refused:?}");
+    assert_matches!(refused, Err(WriteError::NotYet { .. }));
     assert!(there.read(crdt_core::OrSet::is_empty));
 
     let (_listening, address) = listen(&here);
@@ -122,7 +123,7 @@ fn an_edit_is_acknowledged_by_most_voters_and_a_read_by_quorum_shows_it() {
     let Err(ReadError::NoMajority { heard, of: 2, best }) = read else { panic!("{read:?}") };
     assert_eq!((heard, best.value), (vec![id(2)], 0));
     let read = one.read_at(Level::committed(), SOON, |set| set.len()).wait();
-    assert!(matches!(&read, Err(ReadError::Unconfirmed { by, best }) if *by == [id(1)] && best.value == 1), "{read:?}");
+    assert_matches!(&read, Err(ReadError::Unconfirmed { by, best }) if *by == [id(1)] && best.value == 1);
 
     let (_listening, address) = listen(&one);
     let _connection = blocking::connect(&two, address).unwrap();
@@ -176,7 +177,7 @@ fn a_read_of_a_bounded_age_says_how_old_it_is_and_a_weaker_level_takes_what_ther
     std::thread::sleep(SOON);
     let chain = |levels: &[Level]| {
         let read = nodes[0].read_at(Level::bounded(SOON / 2), SOON, |set| set.len()).wait();
-        assert!(matches!(read, Err(ReadError::TooOld { by, .. }) if by != id(1)), "{read:?}");
+        assert_matches!(read, Err(ReadError::TooOld { by, .. }) if by != id(1));
         levels.iter().fold(read, |read, level| read.or_else(|missed| missed.accept(level)))
     };
     let fallback = chain(&[Level::quorum(), Level::bounded(LONG), Level::eventual()]).unwrap();
@@ -188,7 +189,7 @@ fn a_read_of_a_bounded_age_says_how_old_it_is_and_a_weaker_level_takes_what_ther
 fn a_level_that_can_never_be_reached_is_refused_and_a_closed_node_keeps_nobody_waiting() {
     let node = super::node();
     let read = node.read_at(Level::quorum(), LONG, |set| set.len()).wait();
-    assert!(matches!(read, Err(ReadError::Level(LevelError::NoVoters))), "{read:?}");
+    assert_matches!(read, Err(ReadError::Level(LevelError::NoVoters)));
     let acked = node.edit(|set| set.insert("stands")).acked(Ack::All, LONG).wait();
     assert!(matches!(acked, Err(AckError::Level(LevelError::NoVoters))) && node.read(|set| set.len()) == 1);
 
@@ -199,7 +200,7 @@ fn a_level_that_can_never_be_reached_is_refused_and_a_closed_node_keeps_nobody_w
         std::thread::sleep(SOON);
         voter.clone().close().wait().unwrap();
         let ended = waiting.join().unwrap();
-        assert!(matches!(ended, Err(ReadError::Node(NodeError::Closed))), "{ended:?}");
+        assert_matches!(ended, Err(ReadError::Node(NodeError::Closed)));
     });
 }
 
@@ -210,7 +211,7 @@ fn a_call_that_was_dropped_makes_room_for_the_next() {
     let node = Node::<Names>::open(MemoryStorage::new(), config).unwrap();
     (0..3).for_each(|_| drop(node.edit(|set| set.insert("milk")).acked(Ack::Peers(1), LONG)));
     let last = node.edit(|set| set.insert("tea")).acked(Ack::Peers(1), SOON).wait();
-    assert!(matches!(last, Err(AckError::Unknown { .. })), "{last:?}");
+    assert_matches!(last, Err(AckError::Unknown { .. }));
 }
 
 #[test]
@@ -218,7 +219,7 @@ fn calls_at_a_node_without_a_disk_end_in_time() {
     let config = Config { durability: Durability::Memory, ..config() };
     let node = Node::<Names>::open(MemoryStorage::new(), config).unwrap();
     let unknown = node.edit(|set| set.insert("milk")).acked(Ack::Peers(1), SOON).wait();
-    assert!(matches!(unknown, Err(AckError::Unknown { .. })), "{unknown:?}");
+    assert_matches!(unknown, Err(AckError::Unknown { .. }));
     assert_eq!(node.read_at(Level::eventual(), SOON, |set| set.len()).wait().unwrap().value, 1);
 }
 
@@ -230,7 +231,7 @@ fn a_read_that_has_nothing_to_wait_for_still_goes_into_the_token() {
     assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 1);
     let mut session = there.resume(session.token().wait().unwrap()).unwrap();
     let read = session.read(Level::eventual(), SOON, |set| set.len()).wait();
-    assert!(matches!(read, Err(ReadError::NotYet { .. })), "{read:?}");
+    assert_matches!(read, Err(ReadError::NotYet { .. }));
 }
 
 /// Each of these calls waited for ever, whatever time it was given.
@@ -245,16 +246,16 @@ fn calls_show_nothing_and_end_while_the_disk_hangs_and_work_again_afterwards() {
 
     let plain = node.edit(|set| set.insert("milk"));
     let acked = node.edit(|_| ()).acked(Ack::Peers(1), SOON).wait();
-    assert!(matches!(plain.wait(), Err(NodeError::StoreStalled)));
+    assert_matches!(plain.wait(), Err(NodeError::StoreStalled));
     assert!(!node.spread(1, SOON).wait());
-    assert!(matches!(acked, Err(AckError::Node(NodeError::StoreStalled))), "{acked:?}");
+    assert_matches!(acked, Err(AckError::Node(NodeError::StoreStalled)));
     let read = session.read(Level::eventual(), SOON, |set| set.len()).wait();
-    assert!(matches!(read, Err(ReadError::Node(NodeError::StoreStalled))), "{read:?}");
+    assert_matches!(read, Err(ReadError::Node(NodeError::StoreStalled)));
     let found = node.until(SOON, |set| set.iter().next().cloned()).wait();
-    assert!(matches!(found, Err(ReadError::Node(NodeError::StoreStalled))), "{found:?}");
+    assert_matches!(found, Err(ReadError::Node(NodeError::StoreStalled)));
     let edited = session.edit(SOON, |set| set.insert("tea")).wait();
-    assert!(matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::EditError::Busy)))), "{edited:?}");
-    assert!(matches!(session.token().wait(), Err(NodeError::StoreStalled)));
+    assert_matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::EditError::Busy))));
+    assert_matches!(session.token().wait(), Err(NodeError::StoreStalled));
 
     drop(go_on);
     super::soon(|| node.read_at(Level::eventual(), SOON, |_| ()).wait().is_ok());

@@ -1,6 +1,7 @@
 //! Greedy and silent clients, while an honest one goes on. The relay runs in a process of its own, so that its memory and
 //! its disk can be measured.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -52,8 +53,8 @@ async fn honest(to: SocketAddr, from: &str) -> Duration {
     let mut longest = Duration::ZERO;
     for _ in 0..10 {
         let start = Instant::now();
-        let entered = tokio::time::timeout(Duration::from_secs(60), enter(to, from, "honest")).await;
-        assert!(matches!(entered, Ok(Some(_))), "an honest client is not served");
+        let entered = tokio::time::timeout(Duration::from_mins(1), enter(to, from, "honest")).await;
+        assert_matches!(entered, Ok(Some(_)), "an honest client is not served");
         longest = longest.max(start.elapsed());
     }
     longest
@@ -68,7 +69,7 @@ async fn carry(load: Load) {
     let member = relay::board("honest");
     let _link = crdt_sync::drive::websocket::connect(&member, program.address.clone());
     member.edit(|board| board.notes().entry("kept").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(60)).await);
+    assert!(member.spread(1, Duration::from_mins(1)).await);
     let first = measured.now();
     println!("at the start: {:.1} MB, {} files", first.0, first.1);
 
@@ -119,7 +120,7 @@ async fn carry(load: Load) {
     assert_eq!(last.1, first.1, "documents without edits leave no file");
     assert!(last.0 < memory_max, "the memory is not given back: {:.1} MB, then {:.1} MB", first.0, last.0);
     member.edit(|board| board.notes().entry("kept").write("still")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(60)).await);
+    assert!(member.spread(1, Duration::from_mins(1)).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,6 +2,7 @@
 #![cfg(feature = "drive")]
 #![allow(clippy::print_stdout, reason = "what was measured or left out is shown beside the verdict")]
 
+use std::assert_matches;
 use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
@@ -92,7 +93,7 @@ fn node() -> Node<Names> {
 fn soon(mut done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !done() {
-        assert!(start.elapsed() < Duration::from_secs(60), "not even after {:?}", start.elapsed());
+        assert!(start.elapsed() < Duration::from_mins(1), "not even after {:?}", start.elapsed());
         std::thread::sleep(Duration::from_millis(5));
     }
 }
@@ -111,7 +112,7 @@ fn two_nodes_meet_over_blocking_tcp() {
     let connection = blocking::connect(&b, address).unwrap();
     soon(|| b.read(|set| set.contains("before")));
     b.edit(|set| set.insert("after")).wait().unwrap();
-    assert!(b.spread(1, Duration::from_secs(60)).wait(), "the peer says that it has it");
+    assert!(b.spread(1, Duration::from_mins(1)).wait(), "the peer says that it has it");
     assert!(a.read(|set| set.contains("after")), "and it has");
 
     drop(connection);
@@ -157,7 +158,7 @@ fn an_event_tells_what_came_and_a_closed_node_refuses() {
     let other = b.clone();
     b.close().wait().unwrap();
     let refused = other.edit(|set| set.insert("late")).wait();
-    assert!(matches!(refused, Err(NodeError::Closed)), "{refused:?}");
+    assert_matches!(refused, Err(NodeError::Closed));
 }
 
 #[test]
@@ -203,7 +204,7 @@ fn a_closure_that_calls_its_own_node_panics_at_once_and_changes_nothing() {
             let _ = node.id();
         }),
         ("spread", |node| {
-            drop(node.spread(1, Duration::from_secs(60)));
+            drop(node.spread(1, Duration::from_mins(1)));
         }),
         ("subscribe", |node| {
             let _ = node.subscribe();
@@ -261,12 +262,12 @@ fn a_node_whose_store_failed_says_so_and_ends_its_links() {
         }
     }
     let node = Node::<Names>::open(Fails(MemoryStorage::new()), config()).unwrap();
-    assert!(matches!(node.edit(|set| set.insert("lost")).wait(), Err(NodeError::StoreFailed(_))));
+    assert_matches!(node.edit(|set| set.insert("lost")).wait(), Err(NodeError::StoreFailed(_)));
     let refused = node.edit(|set| set.insert("more")).wait();
-    assert!(matches!(refused, Err(NodeError::Refused(EditError::Failed))), "{refused:?}");
+    assert_matches!(refused, Err(NodeError::Refused(EditError::Failed)));
 
     let start = Instant::now();
-    assert!(!node.spread(1, Duration::from_secs(120)).wait() && start.elapsed() < Duration::from_secs(60));
+    assert!(!node.spread(1, Duration::from_mins(2)).wait() && start.elapsed() < Duration::from_mins(1));
     // Peers find out at once, rather than wait for words that do not come.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -284,7 +285,7 @@ fn what_is_run_on_the_store_finds_all_that_was_edited_before() {
     node.with_store(move |_| wait.recv().unwrap());
     let mut edits = vec![node.edit(|set| set.insert("one"))];
     // Closes the record: it waits for the disk from now on.
-    drop(node.spread(0, Duration::from_secs(60)));
+    drop(node.spread(0, Duration::from_mins(1)));
     edits.push(node.edit(|set| set.insert("two")));
     let (told, found) = std::sync::mpsc::channel();
     node.with_store(move |store| told.send(store.load().unwrap().rows.len()).unwrap());
@@ -313,7 +314,7 @@ fn strangers_cost_no_memory_and_no_peace() {
     let _silent = TcpStream::connect(address).unwrap();
     let _connection = blocking::connect(&b, address).unwrap();
     b.edit(|set| set.insert("through")).wait().unwrap();
-    assert!(b.spread(1, Duration::from_secs(60)).wait());
+    assert!(b.spread(1, Duration::from_mins(1)).wait());
     soon(|| a.stats().frames_refused > 0);
     liar.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
     soon(|| std::io::Read::read(&mut liar, &mut [0; 4096]).is_ok_and(|read| read == 0));
@@ -344,7 +345,7 @@ fn one_that_was_refused_does_not_come_again_soon() {
     assert_eq!(asked.load(Ordering::Relaxed), 1);
     let start = Instant::now();
     drop(connection);
-    assert!(start.elapsed() < Duration::from_secs(60), "and nobody has to wait for that long");
+    assert!(start.elapsed() < Duration::from_mins(1), "and nobody has to wait for that long");
 }
 
 /// A frame as it stands on TCP: behind its length, and that length with every bit turned.
@@ -394,6 +395,8 @@ fn a_refusal_arrives_though_its_peer_goes_on_talking() {
 
 #[cfg(feature = "tcp")]
 mod tokio_driver {
+    use std::assert_matches;
+
     use super::*;
     use crdt_sync::drive::tcp::{self, Security};
 
@@ -416,8 +419,8 @@ mod tokio_driver {
     async fn both_hear_each_other(a: &Node<Names>, b: &Node<Names>) {
         a.edit(|set| set.insert("of a")).await.unwrap();
         b.edit(|set| set.insert("of b")).await.unwrap();
-        let both = async { (a.spread(1, Duration::from_secs(60)).await, b.spread(1, Duration::from_secs(60)).await) };
-        let both = tokio::time::timeout(Duration::from_secs(60), both).await;
+        let both = async { (a.spread(1, Duration::from_mins(1)).await, b.spread(1, Duration::from_mins(1)).await) };
+        let both = tokio::time::timeout(Duration::from_mins(1), both).await;
         assert_eq!(both, Ok((true, true)));
         // Who has it may be a third one.
         let equal = async {
@@ -425,7 +428,7 @@ mod tokio_driver {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(60), equal).await.expect("both hear each other");
+        tokio::time::timeout(Duration::from_mins(1), equal).await.expect("both hear each other");
     }
 
     #[tokio::test]
@@ -556,9 +559,9 @@ mod tokio_driver {
                 }
                 unreachable!("it is not closed")
             };
-            let refused = tokio::time::timeout(Duration::from_secs(60), refused).await.unwrap();
+            let refused = tokio::time::timeout(Duration::from_mins(1), refused).await.unwrap();
             let forbidden = RefuseReason::Forbidden;
-            assert!(matches!(refused, crdt_sync::Event::Incompatible { reason, .. } if reason == forbidden));
+            assert_matches!(refused, crdt_sync::Event::Incompatible { reason, .. } if reason == forbidden);
             assert!(eve.read(|set| set.iter().next().is_none()));
 
             // Who dials sees the certificate of whom it reached, too.

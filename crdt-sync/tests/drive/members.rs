@@ -1,6 +1,7 @@
 //! Nodes that find each other through one address.
 #![cfg(feature = "foca")]
 
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,7 @@ use tokio::net::TcpListener;
 
 type Numbers = OrSet<String>;
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 const SHORT: Duration = Duration::from_millis(200);
 
 /// One node with all that keeps it in its group.
@@ -61,7 +62,7 @@ async fn bind(addr: SocketAddr) -> TcpListener {
 async fn soon(what: &str, mut done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !done() {
-        assert!(start.elapsed() < Duration::from_secs(60), "{what}: not even after {:?}", start.elapsed());
+        assert!(start.elapsed() < Duration::from_mins(1), "{what}: not even after {:?}", start.elapsed());
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
@@ -125,7 +126,7 @@ async fn two_that_leave_for_good_at_once_hand_their_edits_over_and_block_nothing
         assert!(left.await.unwrap());
     }
     for Place { node, members, .. } in leaving {
-        assert!(matches!(node.edit(|set| set.insert("late")).await, Err(NodeError::Refused(EditError::Frozen))));
+        assert_matches!(node.edit(|set| set.insert("late")).await, Err(NodeError::Refused(EditError::Frozen)));
         assert!(node.leave_for_good(LONG).await.unwrap(), "it can be asked again");
         members.leave().await;
         loop {
@@ -165,7 +166,7 @@ async fn a_killed_node_is_named_until_it_is_retired() {
     let status = node.replicas().into_iter().find(|status| status.id == killed).unwrap();
     assert_eq!(status.lacks, 1);
 
-    assert!(matches!(node.retire(node.id()).await, Err(NodeError::Refused(EditError::InUse))));
+    assert_matches!(node.retire(node.id()).await, Err(NodeError::Refused(EditError::InUse)));
     places[1].node.retire(killed).await.unwrap();
     node.acked(&receipt, Ack::Active, LONG).await.unwrap();
 }

@@ -1,5 +1,6 @@
 //! Lines of programs that were written for release `b7c24c6`: as they were, or as the upgrade steps of `90405b14` change them.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::{Causal, Dot, Fields, ReplicaId, Value, Writer};
@@ -42,11 +43,11 @@ fn a_sketch_follows_moves_dot_by_dot() {
 #[test]
 fn a_store_of_ones_own_makes_its_errors() {
     let unread = std::fs::read("").map_err(StorageError::Io).unwrap_err();
-    assert!(matches!(unread.fault(), StorageFault::Io(_)));
-    assert!(matches!(StorageError::Corrupt("a row".into()).fault(), StorageFault::Damaged(what) if what == "a row"));
-    assert!(matches!(StorageError::Poisoned.fault(), StorageFault::Poisoned));
-    assert!(matches!(StorageError::InUse.fault(), StorageFault::InUse));
-    assert!(matches!(StorageError::Unsupported.fault(), StorageFault::Unsupported));
+    assert_matches!(unread.fault(), StorageFault::Io(_));
+    assert_matches!(StorageError::Corrupt("a row".into()).fault(), StorageFault::Damaged(what) if what == "a row");
+    assert_matches!(StorageError::Poisoned.fault(), StorageFault::Poisoned);
+    assert_matches!(StorageError::InUse.fault(), StorageFault::InUse);
+    assert_matches!(StorageError::Unsupported.fault(), StorageFault::Unsupported);
 }
 
 #[test]
@@ -55,7 +56,7 @@ fn the_changed_lines_do_what_the_old_ones_did() {
     node.edit(|names| names.insert("ada")).wait().unwrap();
     assert!(!node.spread(1, Duration::from_millis(10)).wait());
     let record = Value::Record(Fields::new(vec![("name".to_owned(), Value::Null)]).unwrap());
-    assert!(matches!(record, Value::Record(fields) if fields[0].0 == "name"));
+    assert_matches!(record, Value::Record(fields) if fields[0].0 == "name");
 }
 
 #[cfg(feature = "relay")]

@@ -1,6 +1,7 @@
 //! The program `crdt-relay`, as those who run it see it.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::assert_matches;
+use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -165,7 +166,7 @@ async fn sigterm_ends_it_in_order() {
     let writer = board("board");
     let _link = websocket::connect_with_token(&writer, program.address.clone(), "sesame");
     writer.edit(|board| board.notes().entry("kept").write("yes")).await.unwrap();
-    assert!(writer.spread(1, Duration::from_secs(60)).await);
+    assert!(writer.spread(1, Duration::from_mins(1)).await);
     let refused = vec![Message::Text("open".into()), opening("board")];
     assert_eq!(closed_after(&program.address, refused).await, 4001);
     let mut other = entered(&program.address, None, "other").await;
@@ -255,7 +256,7 @@ async fn the_program_goes_on_and_ends_well_if_nobody_reads_its_output() {
     let writer = board("board");
     writer.edit(|board| board.notes().entry("note".to_owned()).write("kept")).await.unwrap();
     let link = websocket::connect(&writer, program.address.clone());
-    assert!(writer.spread(1, Duration::from_secs(60)).await);
+    assert!(writer.spread(1, Duration::from_mins(1)).await);
     drop(link);
     program.signal("TERM");
     assert_eq!(program.child.wait().unwrap().code(), Some(0));
@@ -276,7 +277,7 @@ async fn a_damaged_document_is_told_and_rescued_with_the_program_that_is_there()
     fill.await.unwrap();
     let program = Program::start(&config);
     let link = websocket::connect(&writer, program.address.clone());
-    assert!(writer.spread(1, Duration::from_secs(60)).await);
+    assert!(writer.spread(1, Duration::from_mins(1)).await);
     drop(link);
     program.signal("TERM");
     assert_eq!(program.end().0, Some(0));
@@ -328,7 +329,7 @@ async fn a_document_is_backed_up_deleted_and_restored_while_the_relay_runs() {
     let link = websocket::connect(&writer, program.address.clone());
     for (key, answer) in [("before", "1 documents written"), ("after", "already exists")] {
         writer.edit(|board| board.notes().entry(key).write("yes")).await.unwrap();
-        assert!(writer.spread(1, Duration::from_secs(60)).await);
+        assert!(writer.spread(1, Duration::from_mins(1)).await);
         assert!(said(&["backup", backup]).contains(answer));
     }
     assert!(said(&["delete", "board"]).contains("has this document open"));
@@ -391,7 +392,7 @@ async fn sighup_reads_the_certificates_again_and_disconnects_nobody() {
     let program = Program::start(&config);
     let mut stays = secured(&program.address, &old).await.unwrap();
     stays.send(opening("board")).await.unwrap();
-    assert!(matches!(stays.next().await, Some(Ok(Message::Binary(_)))));
+    assert_matches!(stays.next().await, Some(Ok(Message::Binary(_))));
 
     let new = certify(folder.path());
     assert!(secured(&program.address, &new).await.is_err(), "nobody has told it yet");
@@ -401,12 +402,12 @@ async fn sighup_reads_the_certificates_again_and_disconnects_nobody() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), renewed).await.expect("it shows the new one");
+    tokio::time::timeout(Duration::from_mins(1), renewed).await.expect("it shows the new one");
     assert!(secured(&program.address, &old).await.is_err(), "and the old one no more");
 
     stays.send(Message::Ping("still here?".into())).await.unwrap();
     let answered = async { while !matches!(stays.next().await.unwrap().unwrap(), Message::Pong(_)) {} };
-    tokio::time::timeout(Duration::from_secs(60), answered).await.expect("whoever was connected stays so");
+    tokio::time::timeout(Duration::from_mins(1), answered).await.expect("whoever was connected stays so");
 }
 
 /// Each line that the configuration may have, as its errors list them.

@@ -1,5 +1,6 @@
 //! Relays that are peers of each other.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_sync::drive::relay::{Relay, RelayConfig};
@@ -26,7 +27,7 @@ async fn a_relay_with_a_token_that_no_peer_has_is_not_let_in() {
     let client = board("shared");
     let _link = websocket::connect(&client, address);
     client.edit(|board| board.notes().entry("one").write("at the first")).await.unwrap();
-    assert!(client.spread(1, Duration::from_secs(60)).await);
+    assert!(client.spread(1, Duration::from_mins(1)).await);
     tokio::time::sleep(Duration::from_millis(300)).await;
     let there = refuses.document("shared").await.unwrap();
     assert!(there.node().received().is_empty());
@@ -138,7 +139,7 @@ async fn relays_that_vote_confirm_an_edit_and_a_quorum_read_elsewhere_shows_it()
     let _link = websocket::connect(&writer, addresses[0].clone());
     let soon = Duration::from_millis(700);
     let unknown = writer.edit(|board| board.notes().entry("order").write("paid")).acked(Ack::Majority, soon).await;
-    assert!(matches!(&unknown, Err(AckError::Unknown { receipt, .. }) if receipt.by.is_empty()), "{unknown:?}");
+    assert_matches!(&unknown, Err(AckError::Unknown { receipt, .. }) if receipt.by.is_empty());
 
     relays.extend(listeners.map(|to| start(2, to)));
     let long = Duration::from_secs(30);
@@ -173,7 +174,7 @@ async fn a_relay_that_finds_itself_among_its_peers_dials_itself_once() {
         let (mut near, _) = alias.accept().await?;
         tokio::io::copy_bidirectional(&mut near, &mut tokio::net::TcpStream::connect(address).await?).await
     };
-    let _ = tokio::time::timeout(Duration::from_secs(60), passed_on).await.expect("the link ends");
+    let _ = tokio::time::timeout(Duration::from_mins(1), passed_on).await.expect("the link ends");
     let is_quiet = async || tokio::time::timeout(Duration::from_millis(500), alias.accept()).await.is_err();
     assert!(is_quiet().await, "it tries again");
     let _second = relay.document("second").await.unwrap();

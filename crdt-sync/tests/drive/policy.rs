@@ -1,5 +1,7 @@
 //! Rules that choose a consistency: which are refused, and what calls get under the others.
 
+use std::assert_matches;
+
 use crdt_sync::drive::policy::{
     Adapt, CutOff, Flaw, Pattern, Policies, Policy, PolicyError, PolicyWriteError, Rules, Sla, Write, on,
 };
@@ -11,7 +13,7 @@ use super::levels::{listen, voter};
 use super::*;
 
 const SOON: Duration = Duration::from_millis(30);
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 const ADAPT: Adapt = Adapt { above: 0.8, below: 0.5, dwell: LONG };
 
 fn only(policy: Policy) -> Rules {
@@ -140,7 +142,7 @@ fn the_four_classes_do_at_once_what_they_say_when_cut_off_and_get_all_when_linke
     let by_all = |cut_off| only(Policy::pa_el().write(Write::Acked(Ack::All)).cut_off(cut_off)).build(&one).unwrap();
     assert_eq!(insert(&mut session, &by_all(CutOff::Answer), SOON).unwrap(), Write::Stored);
     let unknown = insert(&mut session, &by_all(CutOff::Wait), SOON);
-    assert!(matches!(unknown, Err(PolicyWriteError::Ack(AckError::Unknown { .. }))), "{unknown:?}");
+    assert_matches!(unknown, Err(PolicyWriteError::Ack(AckError::Unknown { .. })));
     // A fallback that asks others gets time for that.
     let chain = only(Policy::new(Level::bounded(LONG)).or(Level::quorum())).build(&one).unwrap();
     soon(|| session.with(chain.of("any")).read(10 * SOON, |_| ()).wait().is_ok());
@@ -157,8 +159,8 @@ fn the_policy_decides_whether_a_client_that_has_moved_waits() {
     let read = session.with(quick.of("any")).read(LONG, OrSet::len).wait().unwrap();
     assert!(!read.achieved.guarantees.read_your_writes);
     insert(&mut session, &quick, LONG).unwrap();
-    assert!(matches!(session.with(sure.of("any")).read(SOON, OrSet::len).wait(), Err(ReadError::NotYet { .. })));
-    assert!(matches!(insert(&mut session, &sure, SOON), Err(PolicyWriteError::Edit(WriteError::NotYet { .. }))));
+    assert_matches!(session.with(sure.of("any")).read(SOON, OrSet::len).wait(), Err(ReadError::NotYet { .. }));
+    assert_matches!(insert(&mut session, &sure, SOON), Err(PolicyWriteError::Edit(WriteError::NotYet { .. })));
 }
 
 #[test]

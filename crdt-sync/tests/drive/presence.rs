@@ -1,5 +1,6 @@
 //! Who is here, over real links.
 
+use std::assert_matches;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use crdt_sync::drive::{Node, Presence, PresenceError, blocking};
 use crate::{Names, node};
 
 /// Nobody repeats anything or times out within a test.
-const NEVER: Duration = Duration::from_secs(3_600);
+const NEVER: Duration = Duration::from_hours(1);
 
 pub(crate) fn link(one: &Node<Names>, other: &Node<Names>) -> [blocking::Service; 2] {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -20,7 +21,7 @@ pub(crate) fn link(one: &Node<Names>, other: &Node<Names>) -> [blocking::Service
 fn sees(presence: &Presence<String>, expected: &[(ReplicaId, &str)]) {
     let fits =
         |others: &[(ReplicaId, String)]| others.iter().map(|(id, state)| (*id, &**state)).eq(expected.iter().copied());
-    let (begun, patience) = (Instant::now(), Duration::from_secs(60));
+    let (begun, patience) = (Instant::now(), Duration::from_mins(1));
     let seen = presence.until(patience, |others| fits(others).then_some(())).wait().unwrap();
     assert!(seen.is_some() && begun.elapsed() < patience.mul_f32(0.9), "{:?}", presence.others());
 }
@@ -29,10 +30,10 @@ fn sees(presence: &Presence<String>, expected: &[(ReplicaId, &str)]) {
 fn a_state_passes_a_node_of_another_type_and_is_never_stored() {
     let (a, b, c) = (node(), node(), node());
     let (ada, between) = (a.presence::<String>(NEVER).unwrap(), b.presence::<u8>(NEVER).unwrap());
-    assert!(matches!(a.presence::<u8>(NEVER), Err(PresenceError::InUse)));
+    assert_matches!(a.presence::<u8>(NEVER), Err(PresenceError::InUse));
     ada.set("reading").unwrap();
     between.set(7).unwrap();
-    assert!(matches!(ada.set("x".repeat(4_096)), Err(PresenceError::TooLarge)));
+    assert_matches!(ada.set("x".repeat(4_096)), Err(PresenceError::TooLarge));
     let (_first, second) = (link(&a, &b), link(&b, &c));
     crate::soon(|| b.health().linked.len() == 2);
 
@@ -84,7 +85,7 @@ fn a_relay_pauses_a_lone_node_serves_a_newcomer_and_reports_a_lost_link() {
         let mut next = std::iter::from_fn(|| events.wait(end.checked_duration_since(Instant::now())?));
         next.any(|event| matches!(event, Event::Gossip { .. }))
     };
-    let (a, b, patience) = (board("room"), board("room"), Duration::from_secs(60));
+    let (a, b, patience) = (board("room"), board("room"), Duration::from_mins(1));
     let (ada, ben) = (a.presence::<String>(Duration::from_millis(90)).unwrap(), b.presence::<String>(NEVER).unwrap());
     ada.set("here").unwrap();
     let first = connect(&a);

@@ -1,5 +1,6 @@
 //! Clients of a relay that take what is not theirs: a vote, a user's id, all places, or another document's id.
 
+use std::assert_matches;
 use std::path::Path;
 use std::time::Duration;
 
@@ -58,7 +59,7 @@ async fn clients_under_the_ids_of_voters_are_refused_and_commits_go_on() {
     let [writer, reader] = [50, 51].map(|id| node_as(ReplicaId::from_u128(id), &cluster.ids));
     let _links = [link(&writer, 2, "write"), link(&reader, 2, "read")];
     let forbidden = commit(&reader).await;
-    assert!(matches!(forbidden, Err(CommitError::Node(NodeError::Refused(EditError::Forbidden)))), "{forbidden:?}");
+    assert_matches!(forbidden, Err(CommitError::Node(NodeError::Refused(EditError::Forbidden))));
     commit(&writer).await.unwrap();
     for (voter, at, token) in [(0, 0, "read"), (1, 1, "read"), (0, 2, "write"), (1, 2, "write"), (3, 2, "write")] {
         let double = node_as(*cluster.ids.get(voter).unwrap_or(&later), &[]);

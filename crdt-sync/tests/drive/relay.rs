@@ -1,5 +1,6 @@
 //! A relay and those who come to it.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -46,7 +47,7 @@ pub(super) async fn until(mut done: impl FnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), waiting).await.expect("it comes");
+    tokio::time::timeout(Duration::from_mins(1), waiting).await.expect("it comes");
 }
 
 pub(super) fn note(node: &Node<Board>, key: &str) -> Option<String> {
@@ -72,7 +73,7 @@ pub(super) async fn closed_after(address: &str, words: Vec<Message>) -> u16 {
 /// The code and the words with which the relay closes this socket.
 pub(super) async fn closed(socket: &mut WebSocketStream<tokio::net::TcpStream>) -> (u16, String) {
     loop {
-        match tokio::time::timeout(Duration::from_secs(60), socket.next()).await.expect("it is closed") {
+        match tokio::time::timeout(Duration::from_mins(1), socket.next()).await.expect("it is closed") {
             Some(Ok(Message::Close(frame))) => {
                 let frame = frame.unwrap();
                 return (frame.code.into(), frame.reason.as_str().to_owned());
@@ -94,8 +95,8 @@ pub(super) async fn entered(
         socket.send(Message::Text(token.into())).await.unwrap();
     }
     socket.send(opening(document)).await.unwrap();
-    let answer = tokio::time::timeout(Duration::from_secs(60), socket.next()).await.expect("it is answered");
-    assert!(matches!(answer, Some(Ok(Message::Binary(_)))), "{answer:?}");
+    let answer = tokio::time::timeout(Duration::from_mins(1), socket.next()).await.expect("it is answered");
+    assert_matches!(answer, Some(Ok(Message::Binary(_))));
     socket
 }
 
@@ -124,7 +125,7 @@ async fn a_document_passes_between_those_who_come_and_outlives_them() {
     other.edit(|board| board.notes().entry("secret").write("x")).await.unwrap();
     until(|| note(&b, "milk").as_deref() == Some("two")).await;
     until(|| a.read(|board| board.votes().get("milk").is_some_and(|votes| votes.value() == 3))).await;
-    assert!(other.spread(1, Duration::from_secs(60)).await, "the relay has it durably");
+    assert!(other.spread(1, Duration::from_mins(1)).await, "the relay has it durably");
     assert_eq!(note(&a, "secret"), None, "documents do not mix");
     let guest = first.relay.document("shared").await.unwrap();
     assert_eq!(guest.node().read_causal(crdt_core::Causal::encode), a.read_causal(crdt_core::Causal::encode));
@@ -149,7 +150,7 @@ async fn a_token_opens_its_document_and_the_wrong_one_is_told_so() {
     let member = board("board");
     let _link = websocket::connect_with_token(&member, running.address.clone(), "open sesame");
     member.edit(|board| board.notes().entry("in").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(60)).await);
+    assert!(member.spread(1, Duration::from_mins(1)).await);
 }
 
 #[tokio::test]
@@ -211,7 +212,7 @@ async fn with_a_certificate_it_speaks_tls_and_nothing_else() {
 
     let mut socket = secured(&address, &certificate).await.unwrap();
     socket.send(opening("board")).await.unwrap();
-    assert!(matches!(socket.next().await, Some(Ok(Message::Binary(_)))), "the relay answers with its own Open");
+    assert_matches!(socket.next().await, Some(Ok(Message::Binary(_))), "the relay answers with its own Open");
     assert!(greeted(&address, format!("ws://{address}/")).await.is_err(), "nobody speaks in the clear");
 }
 
@@ -239,14 +240,14 @@ async fn a_document_whose_replica_failed_or_was_closed_is_opened_anew() {
     let member = board("shared");
     let _link = websocket::connect(&member, running.address.clone());
     member.edit(|board| board.notes().entry("before").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(60)).await);
+    assert!(member.spread(1, Duration::from_mins(1)).await);
     let guest = running.relay.document("shared").await.unwrap();
     let panicked = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
         drop(guest.node().edit::<()>(|_| panic!("in the middle")));
     }));
     assert!(panicked.is_err());
     member.edit(|board| board.notes().entry("since").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(60)).await, "it is let in again");
+    assert!(member.spread(1, Duration::from_mins(1)).await, "it is let in again");
 
     let again = running.relay.document("shared").await.unwrap();
     again.node().clone().close().await.unwrap();
@@ -320,7 +321,7 @@ impl Visitor {
 
     /// What one more frame tells.
     async fn listen(&mut self) -> Vec<crdt_sync::Event> {
-        let frame = tokio::time::timeout(Duration::from_secs(60), self.socket.next()).await.expect("the relay speaks");
+        let frame = tokio::time::timeout(Duration::from_mins(1), self.socket.next()).await.expect("the relay speaks");
         if let Some(Ok(Message::Binary(frame))) = frame {
             self.replica.handle_message(Self::RELAY, &frame, crdt_sync::Now::default()).unwrap();
         }

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use self::model::{Log, Model, Unreliable, Weather};
 use super::{Names, config, digest, node};
 
-pub(super) const LONG: Duration = Duration::from_secs(60);
+pub(super) const LONG: Duration = Duration::from_mins(1);
 
 pub(super) fn quick() -> Ride {
     Ride { patience: Duration::from_millis(15), cursor_every: Duration::ZERO, ..Ride::default() }

@@ -1,5 +1,6 @@
 //! Who may do what at a relay, and how much.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::SystemTime;
@@ -75,7 +76,7 @@ async fn only_reads(lines: &str, [writes, reads]: [&str; 2]) {
     writer.edit(|board| board.notes().entry("milk").write("two")).await.unwrap();
     until(|| note(&reader, "milk").as_deref() == Some("two")).await;
     let told = async { while !matches!(events.next().await, Some(Event::ReadOnly { .. }) | None) {} };
-    tokio::time::timeout(Duration::from_secs(60), told).await.expect("it is told");
+    tokio::time::timeout(Duration::from_mins(1), told).await.expect("it is told");
     writer.edit(|board| board.notes().entry("milk").write("three")).await.unwrap();
     until(|| note(&reader, "milk").as_deref() == Some("three")).await;
     assert_eq!((note(&writer, "mine"), note(&reader, "mine").as_deref()), (None, Some("x")));
@@ -128,7 +129,7 @@ async fn a_hook_decides_and_its_silence_refuses_for_now() {
     for word in shown("alice") {
         socket.send(word).await.unwrap();
     }
-    assert!(matches!(socket.next().await, Some(Ok(Message::Binary(_)))));
+    assert_matches!(socket.next().await, Some(Ok(Message::Binary(_))));
     let asked = questions.lock().unwrap().pop().unwrap();
     assert_eq!(asked["document"], ScopeId::named("board 1").to_string());
     assert_eq!((&asked["name"], &asked["address"]), (&"board 1".into(), &"203.0.113.7".into()));
@@ -225,7 +226,7 @@ async fn what_comes_too_fast_is_taken_later() {
             let long = "0123456789".repeat(1_000);
             fast.edit(|board| board.notes().entry(key.to_string()).write(long)).await.unwrap();
         }
-        assert!(fast.spread(1, Duration::from_secs(60)).await);
+        assert!(fast.spread(1, Duration::from_mins(1)).await);
         assert!(start.elapsed() > Duration::from_secs(1), "{whose}: {:?}", start.elapsed());
     }
 }
@@ -242,7 +243,7 @@ async fn edits_that_come_too_often_are_taken_later() {
             // Those made within 5 ms count as one.
             tokio::time::sleep(Duration::from_millis(6)).await;
         }
-        assert!(fast.spread(1, Duration::from_secs(60)).await);
+        assert!(fast.spread(1, Duration::from_mins(1)).await);
         assert!(start.elapsed() > Duration::from_secs(1), "{whose}: {:?}", start.elapsed());
     }
 }

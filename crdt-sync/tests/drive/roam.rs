@@ -17,7 +17,7 @@ struct Roamed {
 
 /// One client. With each request it looks at its own note, which has to be the last one that it wrote, and writes the next.
 async fn roam(servers: [Node<Board>; 2], client: usize, requests: usize, keeps_token: bool) -> Roamed {
-    let (name, within) = (format!("{client} {keeps_token}"), Duration::from_secs(60));
+    let (name, within) = (format!("{client} {keeps_token}"), Duration::from_mins(1));
     let (mut token, mut roamed) = (None, Roamed::default());
     for request in 0..requests {
         let server = &servers[(client + request) % 2];
@@ -33,7 +33,7 @@ async fn roam(servers: [Node<Board>; 2], client: usize, requests: usize, keeps_t
         roamed.waits.push(start.elapsed());
         roamed.stale += usize::from(!read.value);
         session.edit(within, |board| board.notes().entry(&name).write(request.to_string())).await.unwrap();
-        token = Some(session.token().await.unwrap()).filter(|_| keeps_token);
+        token = keeps_token.then_some(session.token().await.unwrap());
     }
     roamed
 }
@@ -62,7 +62,7 @@ async fn roam_all(servers: &[Node<Board>; 2], clients: usize, requests: usize, k
 /// How long edits take from one web server to the other, with the flushes of both relays. It uses no session and no call
 /// that waits for others, so it is no slower if those are.
 async fn probe(servers: &[Node<Board>; 2], delays: &mut Vec<Duration>) {
-    for number in 0.. {
+    for number in 0..usize::MAX {
         let (start, text) = (Instant::now(), number.to_string());
         servers[number % 2].edit(|board| board.notes().entry("probe").write(text.clone())).await.unwrap();
         while note(&servers[(number + 1) % 2], "probe").as_ref() != Some(&text) {

@@ -10,7 +10,7 @@ use super::operator::{Program, configure};
 use super::relay::{Board, board, note, until};
 use super::*;
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 const ARRIVES_WITHIN: Duration = Duration::from_secs(20);
 
 /// The median, and the slowest but one of a hundred.

@@ -1,5 +1,6 @@
 //! Rights to spend, on the way through relays that do not know what a seat is.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::BoundedCounter;
@@ -10,7 +11,7 @@ use super::leases::Office;
 use super::levels::{listen, voter_of};
 use super::relay::{relay, until};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn office() -> Node<Office> {
     Node::open(MemoryStorage::new(), Config::new(ScopeId::named("hall"))).unwrap()
@@ -39,14 +40,14 @@ async fn the_last_seat_is_sold_at_the_other_side_of_a_relay() {
     until(|| left(&there) == 1).await;
     sell(&there, 1).await;
     let sold_out = there.rights(|hall| hall.seats().get("front"), 1, LONG).await;
-    assert!(matches!(sold_out, Err(RightsError::TooFew { here: 0, elsewhere: 0 })), "{sold_out:?}");
+    assert_matches!(sold_out, Err(RightsError::TooFew { here: 0, elsewhere: 0 }));
 
     // Whoever has the others is gone.
     here.try_edit(|hall| hall.seats().at("front").mint(2)).unwrap().await.unwrap();
     until(|| left(&there) == 2).await;
     drop(here);
     let late = there.rights(|hall| hall.seats().get("front"), 1, Duration::from_millis(300)).await;
-    assert!(matches!(late, Err(RightsError::NotInTime { here: 0, elsewhere: 2 })), "{late:?}");
+    assert_matches!(late, Err(RightsError::NotInTime { here: 0, elsewhere: 2 }));
 }
 
 #[tokio::test(flavor = "multi_thread")]

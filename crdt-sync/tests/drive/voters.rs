@@ -1,5 +1,6 @@
 //! One call changes the voters of nodes that run.
 
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crdt_sync::{
 use super::levels::{listen, voter, voter_of};
 use super::relay::Board;
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn set(numbers: [u128; 3]) -> Voters {
     Voters::new(numbers.map(ReplicaId::from_u128)).unwrap()
@@ -29,12 +30,12 @@ fn of_two_operators_one_replaces_the_dead_voter_and_the_other_is_told() {
     let (old, wishes) = (set([1, 2, 3]), [set([1, 2, 4]), set([1, 2, 5])]);
 
     let mistyped = nodes[0].change_voters(&old, &set([1, 2, 9]), Duration::from_secs(2)).wait();
-    assert!(matches!(mistyped, Err(ChangeError::NotBegun(SealError::NotLinked(_)))), "{mistyped:?}");
+    assert_matches!(mistyped, Err(ChangeError::NotBegun(SealError::NotLinked(_))));
 
     let calls = [0, 1].map(|at| nodes[at].change_voters(&old, &wishes[at], LONG));
     let ends = calls.map(|call| std::thread::spawn(|| call.wait())).map(|thread| thread.join().unwrap());
     let won = ends.iter().position(Result::is_ok).unwrap_or_else(|| panic!("{ends:?}"));
-    assert!(matches!(&ends[1 - won], Err(ChangeError::OtherVoters(voters)) if *voters == wishes[won]), "{ends:?}");
+    assert_matches!(&ends[1 - won], Err(ChangeError::OtherVoters(voters)) if *voters == wishes[won], "{ends:?}");
 
     nodes[0].clone().close().wait().unwrap();
     let new = &nodes[2 + won];
@@ -49,7 +50,7 @@ fn a_bare_set_has_no_room_for_voters() {
     let (_door, address) = listen(&one);
     let _link = blocking::connect(&other, address).unwrap();
     let refused = one.change_voters(&set([1, 2, 3]), &set([1, 2, 2]), LONG).wait();
-    assert!(matches!(refused, Err(ChangeError::NotBegun(SealError::NotARecord))), "{refused:?}");
+    assert_matches!(refused, Err(ChangeError::NotBegun(SealError::NotARecord)));
 }
 
 /// A store that outlasts its node.

@@ -8,7 +8,7 @@ use crdt_sync::drive::{Workers, tcp};
 
 use super::*;
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn node_on(workers: &Workers) -> Node<Names> {
     Node::open_on(workers, MemoryStorage::new(), config()).unwrap()

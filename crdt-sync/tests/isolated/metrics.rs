@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use crdt_core::OrSet;
 use crdt_sync::drive::{Node, blocking};
+use crdt_sync::metrics::{
+    Counter, CounterFn, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit,
+    set_global_recorder,
+};
 use crdt_sync::{
     Ack, Batch, Config, Level, Loaded, LogRecord, MemoryStorage, Now, RepairTier, Replica, ScopeId, Storage,
     StorageError, Tier, Voters,
-};
-use metrics::{
-    Counter, CounterFn, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit,
-    set_global_recorder,
 };
 
 #[derive(Default)]
@@ -107,7 +107,7 @@ impl Recorder for Notes {
 fn soon(what: &str, mut done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !done() {
-        assert!(start.elapsed() < Duration::from_secs(60), "{what}: not even after {:?}", start.elapsed());
+        assert!(start.elapsed() < Duration::from_mins(1), "{what}: not even after {:?}", start.elapsed());
         std::thread::sleep(Duration::from_millis(5));
     }
 }
@@ -129,7 +129,7 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     let connection = blocking::connect(&b, address).unwrap();
     soon("a repair brings them", || b.read(|set| set.len()) == 50);
     b.edit(|set| set.insert("50")).wait().unwrap();
-    assert!(b.spread(1, Duration::from_secs(60)).wait());
+    assert!(b.spread(1, Duration::from_mins(1)).wait());
     soon("both links", || notes.read("crdt_sync_links") == 2.0);
     soon("a knows that b has all", || a.behind() == 0 && b.behind() == 0);
     soon("no lag is left", || notes.read("crdt_sync_lag_dots") == 0.0);

@@ -62,7 +62,7 @@ impl Ear {
             if let Some((_, line)) = heard.iter().find(|(at, line)| *at == level && fits(line)) {
                 return line.clone();
             }
-            assert!(start.elapsed() < Duration::from_secs(60), "nobody says {words:?} at {level}: {heard:#?}");
+            assert!(start.elapsed() < Duration::from_mins(1), "nobody says {words:?} at {level}: {heard:#?}");
             drop(heard);
             std::thread::sleep(Duration::from_millis(5));
         }

@@ -1,5 +1,7 @@
 //! Canonical bytes. Their meaning is spelled out here; the other tests compare with decoded states.
 
+use std::assert_matches;
+
 use crdt_core::{
     Anchor, BoundedCounter, Causal, Delta, Document, DotSet, Float, GCounter, GSet, Kind, LwwRegister, Max, Merge as _,
     PnCounter, Summary, Value, VersionVector, decode,
@@ -75,7 +77,7 @@ fn values_that_merge_by_themselves_are_read() {
             values[..6],
             [Value::Null, Value::Bool(true), Value::Int(-300), float, "text".into(), Value::Bytes(vec![0, 255])]
         );
-        assert!(matches!(values[6], Value::Record(_)));
+        assert_matches!(values[6], Value::Record(_));
     }
 }
 

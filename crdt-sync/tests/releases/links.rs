@@ -1,5 +1,6 @@
 //! Frames: those of the first release get a refusal that it can read, and all later ones are understood.
 
+use std::assert_matches;
 use std::io::{Read as _, Write as _};
 
 use crdt_core::Document;
@@ -40,7 +41,7 @@ fn frames_of_every_kind_are_read_and_bring_their_edits() {
                 let (_, hex) = line.split_once(' ').unwrap();
                 let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
                 let read = reader.read::<Document>(&(0..hex.len()).step_by(2).map(byte).collect::<Vec<_>>());
-                assert!(matches!(read, Ok(Some(_))), "{name} {line}: {read:?}");
+                assert_matches!(read, Ok(Some(_)), "{name} {line}: {read:?}");
             }
         }
     }
@@ -83,7 +84,7 @@ async fn on_tcp_both_ends_find_that_their_versions_differ() {
             (node.subscribe(), std::net::TcpStream::connect(address).unwrap(), [0; 5]);
         stream.write_all(&[&(open.len() as u32).to_be_bytes()[..], &open].concat()).unwrap();
         let refused = std::iter::from_fn(|| events.wait(LONG)).find(|event| matches!(event, Event::BadFrame { .. }));
-        assert!(matches!(refused, Some(Event::BadFrame { error: FrameError::Outdated, .. })), "{refused:?}");
+        assert_matches!(refused, Some(Event::BadFrame { error: FrameError::Outdated, .. }));
         stream.read_exact(&mut head).unwrap();
         assert_eq!(head[4], 255, "the first release takes this byte for a version, and reports that it lacks it");
     }

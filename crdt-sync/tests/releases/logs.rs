@@ -8,7 +8,7 @@ use crdt_sync::ScopeId;
 use crdt_sync::drive::engine::{self, Engine, Pages, Reply, Ride};
 use crdt_sync::drive::sequencer::{self, Sequencer, SequencerError};
 
-pub(crate) const LONG: Duration = Duration::from_secs(60);
+pub(crate) const LONG: Duration = Duration::from_mins(1);
 
 pub(crate) fn quick() -> Ride {
     Ride { patience: Duration::from_millis(20), cursor_every: Duration::ZERO, ..Ride::default() }

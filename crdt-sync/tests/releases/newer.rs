@@ -1,5 +1,6 @@
 //! Data of a newer version is called so, and stays as it is.
 
+use std::assert_matches;
 use std::fmt::Display;
 use std::fs;
 use std::path::Path;
@@ -93,7 +94,7 @@ fn a_turned_bit_in_the_format_is_damage() {
     let samples = Samples::second();
     for turned in [b"store 2", b"store 7"] {
         fs::write(samples.path("turned"), replaced(&samples.bytes("store"), b"store 3", turned)).unwrap();
-        assert!(matches!(RedbStorage::look(samples.path("turned")).unwrap_err().fault(), StorageFault::Damaged(_)));
+        assert_matches!(RedbStorage::look(samples.path("turned")).unwrap_err().fault(), StorageFault::Damaged(_));
     }
 }
 

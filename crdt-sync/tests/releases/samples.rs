@@ -110,10 +110,10 @@ impl Samples {
     pub(super) fn in_place(&self, store: &str) -> PathBuf {
         let marker = format!("{store}.marker");
         let data = fs::metadata(self.path(&marker)).unwrap();
-        #[cfg(unix)]
-        let inode = std::os::unix::fs::MetadataExt::ino(&data);
-        #[cfg(not(unix))]
-        let inode = 0;
+        let inode = cfg_select! {
+            unix => std::os::unix::fs::MetadataExt::ino(&data),
+            _ => 0,
+        };
         let made = data.created().map_or(0, |made| made.duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64);
         let numbers = if self.is_first() { vec![inode] } else { vec![inode, made, 0] };
         let mut words: Vec<String> = self.text(&marker).split(' ').map(str::to_owned).collect();

@@ -1,5 +1,6 @@
 //! Stores, backups and the folder of a relay, on every path that reads them.
 
+use std::assert_matches;
 use std::fs;
 
 use crdt_core::{Causal, Document, Dot, DotSet, ReplicaId, decode};
@@ -60,7 +61,7 @@ fn a_marker_keeps_the_id_and_shows_a_copied_or_missing_store() {
         fs::copy(samples.in_place("killed").with_extension("marker"), samples.path("backup.marker")).unwrap();
         assert!(RedbStorage::look(samples.path("backup")).unwrap().marker.is_none() || cfg!(not(unix)));
         fs::remove_file(samples.path("killed")).unwrap();
-        assert!(matches!(RedbStorage::open(samples.path("killed")).unwrap_err().fault(), StorageFault::Missing { .. }));
+        assert_matches!(RedbStorage::open(samples.path("killed")).unwrap_err().fault(), StorageFault::Missing { .. });
     }
 }
 
@@ -71,7 +72,7 @@ fn a_damaged_store_is_refused_and_its_other_entries_are_salvaged() {
         let row = samples.list("own.rows").into_iter().find(|row| row.ends_with(b"Oslo")).unwrap().split_off(24);
         fs::write(&path, replaced(&samples.bytes("store"), &row, &replaced(&row, b"Oslo", b"Oslb"))).unwrap();
         for refused in [RedbStorage::look(&path).err(), RedbStorage::open(&path).err()] {
-            assert!(matches!(refused.unwrap().fault(), StorageFault::Damaged(_)));
+            assert_matches!(refused.unwrap().fault(), StorageFault::Damaged(_));
         }
         let rescued = RedbStorage::rescue(&path).unwrap().unwrap();
         let added = RedbStorage::salvage::<Document>(&path, rescued.set_aside).unwrap();

@@ -84,7 +84,7 @@ fn full_of_gaps(profile: &mut Profile) {
     unordered(profile);
     compared(profile);
     profile.weather.loss_percent = 40;
-    profile.config.timing.want_after = Duration::from_secs(600);
+    profile.config.timing.want_after = Duration::from_mins(10);
     profile.config.timing.repair_every_max = Duration::from_secs(2);
 }
 

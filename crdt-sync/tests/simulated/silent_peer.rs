@@ -8,7 +8,7 @@ use crdt_sync::sim::{Profile, Step};
 /// What a replica holds after many edits, with a peer cut off or without.
 fn held_after_edits(cut: bool) -> (usize, usize) {
     let mut profile = Profile::calm(3);
-    profile.config.timing.dormant_after = Duration::from_secs(60);
+    profile.config.timing.dormant_after = Duration::from_mins(1);
     profile.config.limits.log_bytes_max = 10_000;
     let mut world = met(profile, 15);
     if cut {

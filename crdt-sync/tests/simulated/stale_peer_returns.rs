@@ -9,8 +9,8 @@ use crdt_sync::sim::{Profile, Step};
 #[test]
 fn a_peer_that_was_away_for_long_brings_nothing_back_and_loses_nothing() {
     let mut profile = Profile::calm(3);
-    profile.config.timing.dormant_after = Duration::from_secs(60);
-    profile.config.limits.log_age_max = Duration::from_secs(120);
+    profile.config.timing.dormant_after = Duration::from_mins(1);
+    profile.config.limits.log_age_max = Duration::from_mins(2);
     let mut world = met(profile, 9);
     play(&mut world, [Step::Edit(0, put(1)), Step::Edit(0, put(2)), Step::Wait(2_000)]);
     let away = at(&world, 2).id();

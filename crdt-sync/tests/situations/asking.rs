@@ -1,5 +1,6 @@
 //! Calls: what has arrived, what others have on disk, and how old the data is.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::{DotSet, ReplicaId};
@@ -74,19 +75,19 @@ fn a_call_is_answered_once_when_the_edit_arrives_or_when_its_time_is_over() {
         (net.replicas[1].0.wait_for(&need, by, now), net.replicas[1].0.wait_for(&need, now.steady, now));
     net.drain();
     let missed = answers(&mut net, 1);
-    assert!(matches!(&missed[..], [(call, Outcome::NotYet { missing, retired: false, .. })]
-        if *call == never && *missing == need));
+    assert_matches!(&missed[..], [(call, Outcome::NotYet { missing, retired: false, .. })]
+        if *call == never && *missing == need);
     net.link(0, 1);
     net.pass(10);
     let answered = answers(&mut net, 1);
-    assert!(matches!(&answered[..], [(call, Outcome::Here(_))] if *call == here), "{answered:?}");
+    assert_matches!(&answered[..], [(call, Outcome::Here(_))] if *call == here, "{answered:?}");
     net.pass(1_000);
     assert_eq!(answers(&mut net, 1), []);
 
     let now = net.now();
     let at_once = net.replicas[1].0.wait_for(&need, now.steady, now);
     net.drain();
-    assert!(matches!(&answers(&mut net, 1)[..], [(call, Outcome::Here(_))] if *call == at_once));
+    assert_matches!(&answers(&mut net, 1)[..], [(call, Outcome::Here(_))] if *call == at_once);
 }
 
 /// Such a level was said to be met where the client's edits were missing.
@@ -103,11 +104,8 @@ fn a_guarantee_of_edits_keeps_no_read_waiting_but_who_asks_for_it() {
     let edit = there.ask(&Level::of(of_edits), Some(&token), now.steady, now).unwrap();
     net.drain();
     let answered = answers(&mut net, 1);
-    assert!(
-        matches!(&answered[..], [(first, Outcome::Here(_)), (second, Outcome::NotYet { .. })]
-        if (*first, *second) == (read, edit)),
-        "{answered:?}"
-    );
+    assert_matches!(&answered[..], [(first, Outcome::Here(_)), (second, Outcome::NotYet { .. })]
+        if (*first, *second) == (read, edit), "{answered:?}");
 }
 
 #[test]
@@ -115,7 +113,7 @@ fn an_edit_that_nobody_pushes_is_asked_for_while_somebody_waits_for_it() {
     let mut net = Net::with(2, |_, mut config| {
         // Repairs would bring it, some time later.
         (config.timing.repair_every_min, config.timing.repair_every_max) =
-            (Duration::from_secs(600), Duration::from_secs(600));
+            (Duration::from_mins(10), Duration::from_mins(10));
         config
     });
     net.link(0, 1);
@@ -131,7 +129,7 @@ fn an_edit_that_nobody_pushes_is_asked_for_while_somebody_waits_for_it() {
     let call = net.replicas[1].0.wait_for(&need, now.steady + Duration::from_secs(5), now);
     assert!(!need.is_subset(net.replicas[1].0.received()));
     net.pass(1_000);
-    assert!(matches!(&answers(&mut net, 1)[..], [(answered, Outcome::Here(_))] if *answered == call));
+    assert_matches!(&answers(&mut net, 1)[..], [(answered, Outcome::Here(_))] if *answered == call);
 }
 
 #[test]
@@ -175,7 +173,7 @@ fn all_voters_any_peers_and_all_active_replicas_can_be_asked_for() {
     assert_eq!([found(calls[0]), found(calls[1]), found(calls[2])], [3, 2, 0]);
     net.pass(60_000);
     let late = answers(&mut net, 3);
-    assert!(matches!(&late[..], [(call, Outcome::Unknown(receipt))] if *call == calls[3] && receipt.by.len() == 3));
+    assert_matches!(&late[..], [(call, Outcome::Unknown(receipt))] if *call == calls[3] && receipt.by.len() == 3);
 }
 
 #[test]
@@ -185,12 +183,12 @@ fn a_quorum_read_shows_what_a_majority_has_acknowledged() {
     [(0, 1), (1, 2)].into_iter().for_each(|(a, b)| net.link(a, b));
     put(&mut net, 0, "milk");
     acknowledge(&mut net, 0, Ack::Majority, 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]);
     let call = ask(&mut net, 3, Level::quorum(), 100);
     net.pass(100);
     let alone = answers(&mut net, 3);
-    assert!(matches!(&alone[..], [(answered, Outcome::NoMajority { heard, of: 2, .. })]
-        if *answered == call && heard.is_empty()));
+    assert_matches!(&alone[..], [(answered, Outcome::NoMajority { heard, of: 2, .. })]
+        if *answered == call && heard.is_empty());
     let call = ask(&mut net, 3, Level::quorum(), 2_000);
     net.link(3, 1);
     assert_eq!(answers(&mut net, 3), [], "one voter is no majority");
@@ -211,7 +209,7 @@ fn a_bounded_read_needs_every_voter_and_no_message_while_it_is_fresh() {
     ask(&mut net, 3, level, 100);
     let asked = net.heard[3].len();
     let first = answers(&mut net, 3);
-    assert!(matches!(&first[..], [(_, Outcome::Here(achieved))] if achieved.age.is_some_and(|age| age <= second)));
+    assert_matches!(&first[..], [(_, Outcome::Here(achieved))] if achieved.age.is_some_and(|age| age <= second));
     net.pass(500);
     let sent = net.heard[3].len();
     assert!(asked > 3);
@@ -247,7 +245,7 @@ fn the_age_is_unknown_after_the_machine_has_slept() {
     let call = replica.ask(&Level::bounded(second), None, woken.steady + second, woken).unwrap();
     answers(&mut net, 0);
     net.drain();
-    assert!(matches!(&answers(&mut net, 0)[..], [(answered, Outcome::Here(_))] if *answered == call));
+    assert_matches!(&answers(&mut net, 0)[..], [(answered, Outcome::Here(_))] if *answered == call);
 }
 
 /// Each of them cost a round of questions, and each answer woke them all.
@@ -299,7 +297,7 @@ fn a_replica_without_a_disk_confirms_no_edit() {
     acknowledge(&mut net, 0, Ack::Peers(2), 500);
     net.pass(500);
     let missed = answers(&mut net, 0);
-    assert!(matches!(&missed[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(2)]), "{missed:?}");
+    assert_matches!(&missed[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(2)], "{missed:?}");
 }
 
 /// Such a question broke the rules, and after three of them the link was closed.
@@ -316,7 +314,7 @@ fn edits_of_very_many_replicas_are_confirmed_by_one_dot() {
     acknowledge(&mut net, 0, Ack::Peers(6), 1_000);
     net.pass(1_000);
     let acked = answers(&mut net, 0);
-    assert!(matches!(&acked[..], [(_, Outcome::Acked(receipt))] if receipt.dots.len() == 1), "{acked:?}");
+    assert_matches!(&acked[..], [(_, Outcome::Acked(receipt))] if receipt.dots.len() == 1, "{acked:?}");
     assert!(!net.events.iter().flatten().any(|event| matches!(event, Event::BadFrame { .. })));
 
     // Who may not make that dot asks nobody.
@@ -324,7 +322,7 @@ fn edits_of_very_many_replicas_are_confirmed_by_one_dot() {
     let unknown = (50..54).map(|at| crdt_core::Dot::new(id(at), 1).unwrap()).collect();
     net.replicas[0].0.acknowledge(&unknown, Ack::Peers(1), now.steady, now).unwrap();
     net.drain();
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Busy)]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Busy)]);
 }
 
 /// It was confirmed at once: nobody was there who lacked it.
@@ -338,7 +336,7 @@ fn what_nobody_else_has_is_not_stable_for_a_reader() {
     assert_eq!(answers(&mut net, 0), []);
     net.link(0, 1);
     net.pass(30_000);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]);
     assert!(net.replicas[0].0.achieved(None, net.now()).stable);
 }
 
@@ -382,7 +380,7 @@ fn a_token_that_a_client_made_up_disturbs_nobody() {
     net.drain();
     net.pass(20_000);
     assert_eq!(asked(&net), before);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::NotYet { .. }), (_, Outcome::Unknown(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::NotYet { .. }), (_, Outcome::Unknown(_))]);
     assert_eq!(net.events[1].iter().find(|event| matches!(event, Event::IdentityLost { .. })), None);
 }
 
@@ -412,7 +410,7 @@ fn voters_that_are_kept_fresh_are_asked_before_anybody_reads() {
         net.pass(1_700);
         let sent = net.heard[2].len();
         ask(&mut net, 2, Level::bounded(five), 0);
-        assert!(matches!(&answers(&mut net, 2)[..], [(_, Outcome::Here(_))]));
+        assert_matches!(&answers(&mut net, 2)[..], [(_, Outcome::Here(_))]);
         assert_eq!(net.heard[2].len(), sent, "no reader waits for a message");
     }
 }
@@ -445,11 +443,11 @@ fn replicas_with_other_voters_and_strangers_to_the_vote_answer_no() {
     link_all(&mut net);
     answers(&mut net, 0);
     ask(&mut net, 0, Level::quorum(), 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Here(_))]), "two of three agree");
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Here(_))], "two of three agree");
     net.cut(0, 1);
     ask(&mut net, 0, Level::quorum(), 600);
     net.pass(600);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::NoMajority { .. })]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::NoMajority { .. })]);
 }
 
 #[test]
@@ -544,7 +542,7 @@ fn a_voter_that_lost_its_identity_has_no_vote() {
     acknowledge(&mut net, 0, Ack::All, 500);
     net.pass(500);
     let missed = answers(&mut net, 0);
-    assert!(matches!(&missed[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(0), id(1)]), "{missed:?}");
+    assert_matches!(&missed[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(0), id(1)], "{missed:?}");
 }
 
 #[test]
@@ -653,7 +651,7 @@ fn a_home_that_gets_its_vote_after_the_question_is_asked_again() {
     [0, 2].into_iter().for_each(|voter| net.link(voter, home));
     net.pass(30_000);
     let answered = answers(&mut net, page);
-    assert!(matches!(&answered[..], [(_, Outcome::Acked(_))]), "{answered:?}");
+    assert_matches!(&answered[..], [(_, Outcome::Acked(_))], "{answered:?}");
 }
 
 #[test]
@@ -697,14 +695,14 @@ fn a_page_reaches_the_voters_through_its_home() {
     put(&mut net, page, "milk");
     acknowledge(&mut net, page, Ack::Majority, 300);
     net.pass(300);
-    assert!(matches!(&answers(&mut net, page)[..], [(_, Outcome::Unknown(receipt))] if receipt.by.is_empty()));
+    assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Unknown(receipt))] if receipt.by.is_empty());
 
     let link = net.link_to(page, home);
     net.replicas[page].0.set_home(link);
     acknowledge(&mut net, page, Ack::All, 300);
     net.pass(10);
     let answered = answers(&mut net, page);
-    assert!(matches!(&answered[..], [(_, Outcome::Acked(receipt))] if receipt.by.len() == 3), "{answered:?}");
+    assert_matches!(&answered[..], [(_, Outcome::Acked(receipt))] if receipt.by.len() == 3, "{answered:?}");
 
     put(&mut net, 0, "tea");
     let second = Duration::from_secs(1);
@@ -718,7 +716,7 @@ fn a_page_reaches_the_voters_through_its_home() {
     ask(&mut net, page, Level::linearizable(), 300);
     net.pass(50);
     let answered = answers(&mut net, page);
-    assert!(matches!(&answered[..], [(_, Outcome::Here(achieved))] if achieved.linearizable), "{answered:?}");
+    assert_matches!(&answered[..], [(_, Outcome::Here(achieved))] if achieved.linearizable, "{answered:?}");
 
     // An acknowledgement says nothing of what else a voter has.
     net.cut(home, 2);
@@ -727,10 +725,7 @@ fn a_page_reaches_the_voters_through_its_home() {
     ask(&mut net, page, Level::bounded(Duration::from_millis(200)), 100);
     net.pass(100);
     let answered = answers(&mut net, page);
-    assert!(
-        matches!(&answered[..], [(_, Outcome::Acked(_)), (_, Outcome::TooOld { by, .. })] if *by == id(2)),
-        "{answered:?}"
-    );
+    assert_matches!(&answered[..], [(_, Outcome::Acked(_)), (_, Outcome::TooOld { by, .. })] if *by == id(2), "{answered:?}");
 }
 
 #[test]
@@ -746,7 +741,7 @@ fn only_a_home_answers_for_others() {
         net.say(&mut voter, Message::Answer(answer));
     }
     net.pass(100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(0), id(1)]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(0), id(1)]);
 }
 
 /// Each round of questions ended after two seconds, so no answer ever counted.
@@ -775,8 +770,8 @@ fn a_patient_reader_and_a_silent_voter_leave_room_for_other_calls() {
         Config { voters: voters(3), ..config }
     });
     net.link(0, 1);
-    ask(&mut net, 0, Level::bounded(Duration::from_secs(60)), 60_000);
+    ask(&mut net, 0, Level::bounded(Duration::from_mins(1)), 60_000);
     net.pass(30_000);
     ask(&mut net, 0, Level::quorum(), 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Here(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Here(_))]);
 }

@@ -132,7 +132,7 @@ fn newcomer_waits(rude: Rude, links: u64, newcomer: u128) -> u64 {
                 net.say(stranger, Message::LiveSet { repair: RepairId(5), live: DotSet::new() });
             }
         }
-        assert!(net.now().steady - start < Duration::from_secs(60), "it never has it");
+        assert!(net.now().steady - start < Duration::from_mins(1), "it never has it");
     }
     (net.now().steady - start).as_millis() as u64
 }
@@ -254,7 +254,7 @@ fn a_peer_that_asks_for_much_that_is_on_disk_does_not_keep_a_repair_from_it() {
 #[test]
 #[ignore = "slow"]
 fn ids_of_tabs_that_vanished_are_retired_and_make_room_for_others() {
-    let day = Duration::from_secs(24 * 3_600).as_millis() as u64;
+    let day = Duration::from_hours(24).as_millis() as u64;
     let mut net = Net::with(2, |at, mut config| {
         config.limits.lent_ids_max = 2;
         config.role = if at == 0 { Role::Replica } else { Role::Tab };

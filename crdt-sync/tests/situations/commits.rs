@@ -1,5 +1,6 @@
 //! Commits: one order, decided by most of the voters.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::{Causal, DotSet, ReplicaId, Timestamp, Writer};
@@ -95,7 +96,7 @@ fn a_commit_is_not_seen_before_it_is_decided_and_costs_one_round_trip_at_the_one
         net.replicas[at].0.durable(ticket, now);
     }
     net.drain();
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
     let slots: Vec<u8> = kinds(&mut net).into_iter().filter(|kind| (28..34).contains(kind)).collect();
     assert_eq!(slots, [32, 32, 33, 33], "two are asked to accept, and do");
 }
@@ -127,7 +128,7 @@ fn a_minority_takes_its_commit_back_at_the_deadline_and_edits_go_on() {
     assert_eq!(answer(&mut net, 0, call), None);
     net.pass(1);
     let told = answer(&mut net, 0, call);
-    assert!(matches!(&told, Some(Outcome::NoMajority { heard, of: 2, .. }) if *heard == [id(0)]), "{told:?}");
+    assert_matches!(&told, Some(Outcome::NoMajority { heard, of: 2, .. }) if *heard == [id(0)]);
     assert!(claim(&mut net, 1, "ada", 2_000).is_some());
     net.link(0, 1);
     net.link(0, 2);
@@ -150,13 +151,13 @@ fn who_is_cut_off_together_with_the_one_that_leads_hears_that_nothing_is_committ
     net.pass(3_000);
     for (at, call) in calls {
         let told = answer(&mut net, at, call);
-        assert!(matches!(told, Some(Outcome::NoMajority { .. })), "{at}: {told:?}");
+        assert_matches!(told, Some(Outcome::NoMajority { .. }), "{at}: {told:?}");
     }
     between.iter().for_each(|(a, b)| net.link(*a, *b));
     net.pass(10_000);
     let call = claim(&mut net, 5, "ben", 3_000);
     net.pass(3_000);
-    assert!(matches!(answer(&mut net, 5, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 5, call), Some(Outcome::Committed(_)));
     assert!((0..6).all(|at| has(&net, at, "ben") && !has(&net, at, "ada")));
 }
 
@@ -188,7 +189,7 @@ fn what_a_voter_has_accepted_is_finished_without_the_one_that_led() {
     let followed = net.replicas[0].0.follow(call.unwrap(), now.steady + Duration::from_secs(10), now);
     net.pass(10_000);
     let told = answer(&mut net, 0, Some(followed));
-    assert!(matches!(told, Some(Outcome::Committed(_))), "{told:?}");
+    assert_matches!(told, Some(Outcome::Committed(_)));
 }
 
 /// The others waited for its record for as long as its links seemed to be up, and nobody could commit.
@@ -211,7 +212,7 @@ fn a_voter_that_tells_of_a_commit_and_falls_silent_stops_nobody() {
     assert!(has(&net, 1, "ada") && has(&net, 2, "ada"));
     let call = claim(&mut net, 1, "ben", 2_000);
     net.pass(2_000);
-    assert!(matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_)));
 }
 
 /// Whether a replica gets a commit through while the first voter commits five times a second.
@@ -250,7 +251,7 @@ fn who_has_no_vote_commits_through_others() {
         let call = claim(&mut net, at, name, 3_000);
         net.pass(3_000);
         let told = answer(&mut net, at, call);
-        assert!(matches!(told, Some(Outcome::Committed(_))), "{name}: {told:?}");
+        assert_matches!(told, Some(Outcome::Committed(_)), "{name}: {told:?}");
         assert!((0..5).all(|at| has(&net, at, name)), "{name}");
     }
 }
@@ -270,7 +271,7 @@ fn a_commit_waits_for_the_edits_that_it_was_made_on() {
     assert!(answer(&mut net, 0, call).is_none() && !has(&net, 1, "before"));
     net.replicas[0].0.set_backlog(link, 0);
     net.pass(8_000);
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
     assert!(has(&net, 1, "before") && has(&net, 1, "after"));
 }
 
@@ -295,11 +296,11 @@ fn a_linearizable_read_waits_for_the_commit_under_way() {
     let read = net.replicas[1].0.ask(&Level::linearizable(), None, now.steady + Duration::from_secs(5), now).unwrap();
     let quorum = net.replicas[1].0.ask(&Level::quorum(), None, now.steady + Duration::from_secs(5), now).unwrap();
     net.drain();
-    assert!(matches!(answer(&mut net, 1, Some(quorum)), Some(Outcome::Here(_))));
+    assert_matches!(answer(&mut net, 1, Some(quorum)), Some(Outcome::Here(_)));
     assert!(answer(&mut net, 1, Some(read)).is_none() && !has(&net, 1, "ada"));
     net.pass(5_000);
     let told = answer(&mut net, 1, Some(read));
-    assert!(matches!(&told, Some(Outcome::Here(achieved)) if achieved.linearizable), "{told:?}");
+    assert_matches!(&told, Some(Outcome::Here(achieved)) if achieved.linearizable);
     assert!(has(&net, 1, "ada"));
 }
 
@@ -315,7 +316,7 @@ fn a_voter_whose_disk_was_put_back_does_not_forget_what_it_has_accepted() {
     net.cut(1, 2);
     net.cut(0, 2);
     let call = claim(&mut net, 0, "ada", 2_000);
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
     net.reboot(1, image, 77);
     assert!(!net.replicas[1].0.votes());
     net.link(1, 2);
@@ -328,7 +329,7 @@ fn a_voter_whose_disk_was_put_back_does_not_forget_what_it_has_accepted() {
     assert!(net.replicas[1].0.votes());
     let call = claim(&mut net, 1, "last", 5_000);
     net.pass(5_000);
-    assert!(matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_)));
     assert!((0..3).all(|at| has(&net, at, "ada") && has(&net, at, "last")));
     net.assert_equal();
     assert!(!net.events.iter().flatten().any(|event| matches!(event, Event::Equivocation(_))));
@@ -345,7 +346,7 @@ fn a_voter_whose_disk_was_put_back_is_in_doubt_though_it_had_no_voters_then() {
     net.cut(1, 2);
     net.cut(0, 2);
     let call = claim(&mut net, 0, "ada", 2_000);
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
     net.set_voters(1, None);
     net.reboot(1, image, 77);
     net.link(1, 2);
@@ -407,7 +408,7 @@ fn strangers_and_readers_have_no_say() {
     assert!(!liar.told.iter().any(|message| matches!(message, Message::Slot(_))), "{:?}", liar.told);
     let call = claim(&mut net, 0, "ben", 1_000);
     net.pass(1_000);
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
 }
 
 #[test]
@@ -451,9 +452,9 @@ fn a_proposal_that_went_out_in_a_datagram_is_never_said_to_be_dropped() {
         net.replicas[3].0.handle_message(link, &dropped, now).unwrap();
         net.pass(200);
         let told = (kind, answer(&mut net, 3, call).unwrap());
-        assert!(
-            matches!(told, (LinkKind::Stream, Outcome::NoMajority { .. }) | (LinkKind::Datagram, Outcome::Undecided)),
-            "{told:?}"
+        assert_matches!(
+            told,
+            (LinkKind::Stream, Outcome::NoMajority { .. }) | (LinkKind::Datagram, Outcome::Undecided)
         );
     }
 }
@@ -467,7 +468,7 @@ fn voters_that_are_restarted_before_they_have_met_get_their_votes() {
     net.pass(30_000);
     let call = claim(&mut net, 0, "ada", 5_000);
     net.pass(5_000);
-    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+    assert_matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_)));
 }
 
 /// These replicas commit as fast as they can for half a second. Returns the commits, and the most passes of anybody in a row.
@@ -538,7 +539,7 @@ fn who_has_no_vote_asks_the_voter_whose_commits_arrive_first() {
     net.pass(1_000);
     let call = claim(&mut net, 3, "ada", 2_000);
     net.pass(4);
-    assert!(matches!(answer(&mut net, 3, call), Some(Outcome::Committed(_))), "it takes two round trips");
+    assert_matches!(answer(&mut net, 3, call), Some(Outcome::Committed(_)), "it takes two round trips");
 }
 
 #[test]

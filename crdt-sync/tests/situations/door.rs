@@ -1,5 +1,7 @@
 //! Who is let in, what is answered to those who are not, and what a refusal ends.
 
+use std::assert_matches;
+
 use super::net::{Net, Shop, with_byte};
 use crdt_core::ReplicaId;
 use crdt_sync::{
@@ -130,7 +132,7 @@ fn a_stream_that_can_be_read_no_further_is_closed_at_once_with_the_reason() {
     let mut visit = Visit::opened(&config());
     assert!(visit.replica.handle_message(LINK, &with_check(vec![1, 22, 0x80]), NOW).is_err());
     let refusals = visit.refusals();
-    assert!(matches!(&refusals[..], [(22, RefuseReason::Malformed, words)] if !words.is_empty()), "{refusals:?}");
+    assert_matches!(&refusals[..], [(22, RefuseReason::Malformed, words)] if !words.is_empty(), "{refusals:?}");
     assert!(is_closed(&visit.events()));
     // A datagram stands alone, so the next one may be good.
     let mut visit = Visit::new(&config(), LinkKind::Datagram);
@@ -174,7 +176,7 @@ fn every_reserved_kind_is_refused_as_unsupported_however_often_and_the_link_stay
         let frame = with_byte(visit.writer.write(&Message::<Shop>::Write(vec![7])), 1, kind);
         let _ = visit.replica.handle_message(LINK, &frame, NOW);
         let refusals = visit.refusals();
-        assert!(matches!(&refusals[..], [(of, RefuseReason::Unsupported, _)] if *of == kind), "{kind}: {refusals:?}");
+        assert_matches!(&refusals[..], [(of, RefuseReason::Unsupported, _)] if *of == kind, "{kind}: {refusals:?}");
     }
     for kind in 129..=255 {
         let frame = with_byte(visit.writer.write(&Message::<Shop>::Write(vec![7])), 1, kind);

@@ -1,5 +1,6 @@
 //! The change feed: every change exactly once, or the consumer is told to start anew.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -177,7 +178,7 @@ fn a_consumer_that_sleeps_a_day_costs_its_budget_and_starts_anew() {
     }
     assert!(is_lost(&net, asleep));
     let (end, now) = (feed(&net).end(), net.now());
-    assert!(matches!(net.replicas[0].0.feed_acknowledge(asleep, now), Err(FeedError::StartAnew)));
+    assert_matches!(net.replicas[0].0.feed_acknowledge(asleep, now), Err(FeedError::StartAnew));
     net.replicas[0].0.feed_acknowledge(end, now).unwrap();
     net.drain();
     net.restart(0, 9);
@@ -239,6 +240,6 @@ fn a_changed_or_missing_entry_is_refused_with_any_store() {
             Some(byte) => *byte ^= 1,
             None => drop(loaded.feed.remove(&2)),
         }
-        assert!(matches!(open(&net, loaded, Some(1 << 20)), Err(OpenError::Inconsistent(_))), "byte {at}");
+        assert_matches!(open(&net, loaded, Some(1 << 20)).err(), Some(OpenError::Inconsistent(_)), "byte {at}");
     }
 }

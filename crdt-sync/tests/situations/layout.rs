@@ -55,8 +55,10 @@ fn sources(file: &Path, module: Module, all: &mut Vec<(Module, String)>) {
     let text = fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     let lines: Vec<&str> = text.lines().take_while(|line| *line != "mod tests {").collect();
     let folder = if module.is_empty() { file.with_file_name("") } else { file.with_extension("") };
-    for pair in lines.windows(2).filter(|pair| !pair[0].contains("cfg(test") && !pair[0].contains("all(test")) {
-        let declared = pair[1].rsplit_once("mod ").filter(|(before, _)| !before.contains("//"));
+    for [_, line] in
+        lines.array_windows().filter(|[above, _]| !above.contains("cfg(test") && !above.contains("all(test"))
+    {
+        let declared = line.rsplit_once("mod ").filter(|(before, _)| !before.contains("//"));
         if let Some(name) = declared.and_then(|(_, name)| name.strip_suffix(';')) {
             sources(&folder.join(format!("{name}.rs")), [module.clone(), vec![name.into()]].concat(), all);
         }

@@ -1,5 +1,7 @@
 //! Replicas that no link joins: what one lacks travels in a file.
 
+use std::assert_matches;
+
 use super::net::{Net, Shop};
 use crdt_core::{Causal, Merge, ReplicaId};
 use crdt_sync::{Config, Limits, Mode, Now, ParcelError, Plan, Replica, ScopeId, Storage};
@@ -185,8 +187,8 @@ fn another_scope_another_mode_and_the_wrong_kind_of_parcel_are_refused() {
     let (request, parcel) = (net.request(0), net.export_all(0));
     assert_eq!(net.export(1, &request), Err(ParcelError::OtherScope));
     assert_eq!(net.import(1, &parcel), Err(ParcelError::OtherScope));
-    assert!(matches!(net.export(2, &request), Err(ParcelError::Incompatible(_))));
-    assert!(matches!(net.import(2, &parcel), Err(ParcelError::Incompatible(_))));
+    assert_matches!(net.export(2, &request), Err(ParcelError::Incompatible(_)));
+    assert_matches!(net.import(2, &parcel), Err(ParcelError::Incompatible(_)));
     assert_eq!(net.import(0, &request), Err(ParcelError::Foreign));
     assert_eq!(net.export(0, &parcel), Err(ParcelError::Foreign));
     assert!(net.replicas[1].0.received().is_empty() && net.replicas[2].0.received().is_empty());

@@ -497,7 +497,7 @@ fn commits_do_not_wait_for_the_next_batch() {
 fn proposals_that_cannot_be_decided_keep_no_commit_out() {
     for (slot, cause) in [(9, None), (2, Some(id(50)))] {
         needs(Server, "blocking", |c| {
-            let after = cause.map(|cause| c.next(cause).to_dot_set()).unwrap_or_default();
+            let after = cause.map_or_default(|cause| c.next(cause).to_dot_set());
             let value = edit(Own { replica: c.group, first: slot, last: slot }, after, DotSet::new());
             for at in 60..80 {
                 let mut greedy = c.stranger(at);

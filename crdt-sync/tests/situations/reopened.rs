@@ -1,5 +1,6 @@
 //! A replica is opened again, and its peers or its callers still speak to the run before.
 
+use std::assert_matches;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crdt_sync::{
 
 use crate::net::{Net, Shop, Stranger};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 const VOTER: u128 = 7;
 
 /// One replica. The test plays its only voter.
@@ -98,7 +99,7 @@ fn a_commit_of_the_run_before_is_not_taken_for_a_new_one() {
     let followed = net.replicas[0].0.follow(old, now.steady + LONG, now);
     net.drain();
     let answers: Vec<_> = net.events[0].iter().filter(|event| matches!(event, Event::Answered { .. })).collect();
-    assert!(matches!(answers[..], [Event::Answered { call, outcome: Outcome::Undecided }] if *call == followed));
+    assert_matches!(answers[..], [Event::Answered { call, outcome: Outcome::Undecided }] if *call == followed);
 }
 
 /// A datagram link has no end that the other side could notice. That side had greeted once, and never did so again.

@@ -1,5 +1,7 @@
 //! Machines that start again, perhaps from an older image of their disk.
 
+use std::assert_matches;
+
 use crdt_sync::{Ack, Event, Level, LinkKind, Loaded, Outcome, Replica, Storage as _};
 
 use crate::asking::{acknowledge, answers, ask, id, put, scope};
@@ -15,7 +17,7 @@ fn a_voter_whose_disk_was_put_back_votes_once_it_has_met_each_majority() {
     net.cut(1, 2);
     put(&mut net, 0, "milk");
     acknowledge(&mut net, 0, Ack::Majority, 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]);
 
     net.reboot(1, image, 70);
     net.link(1, 2);
@@ -23,7 +25,7 @@ fn a_voter_whose_disk_was_put_back_votes_once_it_has_met_each_majority() {
     assert!(!net.replicas[1].0.votes());
     ask(&mut net, 2, Level::quorum(), 100);
     net.pass(100);
-    assert!(matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]));
+    assert_matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]);
     net.link(1, 0);
     net.pass(15_000);
     assert!(net.replicas[1].0.votes() && net.replicas[1].0.id() == id(1));
@@ -45,14 +47,14 @@ fn meetings_that_an_image_remembers_give_no_vote() {
     net.cut(1, 2);
     put(&mut net, 0, "milk");
     acknowledge(&mut net, 0, Ack::Majority, 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
+    assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]);
 
     net.reboot(1, image, 71);
     net.link(1, 2);
     net.pass(15_000);
     ask(&mut net, 2, Level::quorum(), 100);
     net.pass(100);
-    assert!(matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]));
+    assert_matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]);
 }
 
 /// Three replicas that know each other. Replica 0 has made its first edit.

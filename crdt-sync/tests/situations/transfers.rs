@@ -1,5 +1,7 @@
 //! Large syncs: they are paced, go on after a cut, and show all at once.
 
+use std::assert_matches;
+
 use crdt_core::DotSet;
 use crdt_sync::{
     Event, FrameReader, FrameWriter, Hello, Limits, LinkKind, Message, Plan, RepairId, ScopeId, Storage as _,
@@ -209,9 +211,7 @@ fn the_frames_are_those_of_the_protocol() {
     ] {
         assert_eq!(both_ways(frame), Message::Transfer(RepairId(5), step));
     }
-    assert!(
-        matches!(both_ways(frame(43, 1, &[9, 8])), Message::OverQuota(over) if (over.bytes, over.bytes_max) == (9, 8))
-    );
+    assert_matches!(both_ways(frame(43, 1, &[9, 8])), Message::OverQuota(over) if (over.bytes, over.bytes_max) == (9, 8));
     assert!(read(&frame(40, 1, &[5, 4, 3])).is_err() && read(&frame(40, 1, &[5, 0, 0])).is_err());
 }
 

@@ -1,5 +1,6 @@
 //! Stores that were put back although nothing on their machine shows it, and that are edited before a peer is met.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
@@ -111,7 +112,7 @@ fn a_session_goes_on_after_its_edits_were_issued_again() {
     let (earlier, _) = session.token(&mut net.replicas[0].0, now);
     let mut need = session.needs_to_read();
     need.extend(Dot::new(id(1), 1));
-    let waiting = net.replicas[0].0.wait_for(&need, now.steady + Duration::from_secs(60), now);
+    let waiting = net.replicas[0].0.wait_for(&need, now.steady + Duration::from_mins(1), now);
     net.link(0, 1);
     net.pass(1_000);
     assert_saved(&net, 1, &["a", "b", "c"]);
@@ -421,7 +422,7 @@ fn a_commit_waits_until_a_peer_has_said_what_it_has() {
     propose(&mut net);
     net.link(0, 1);
     net.pass(1_000);
-    assert!(matches!(answers(&mut net, 0)[..], [(_, Outcome::Passed)]));
+    assert_matches!(answers(&mut net, 0)[..], [(_, Outcome::Passed)]);
     propose(&mut net);
     net.pass(1_000);
     assert!(has_all(&net, 1, &["a", "b"]));

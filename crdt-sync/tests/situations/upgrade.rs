@@ -78,8 +78,8 @@ impl Row {
             self.ms += 5;
             let now = self.now();
             let mut sent = Vec::new();
-            for at in 0..3 {
-                either!(&mut self.seats[at], replica, store => {
+            for (at, seat) in self.seats.iter_mut().enumerate() {
+                either!(seat, replica, store => {
                     replica.handle_timeout(now);
                     while let Some(persist) = replica.poll_persist() {
                         store.commit(&[persist.batch]).unwrap();
@@ -135,7 +135,7 @@ impl Row {
     fn assert_equal(&self) {
         let bytes: Vec<_> =
             self.seats.iter().map(|seat| either!(seat, replica, _store => replica.state().encode())).collect();
-        assert!(bytes.windows(2).all(|two| two[0] == two[1]), "the bytes differ");
+        assert!(bytes.array_windows().all(|[one, next]| one == next), "the bytes differ");
     }
 }
 

@@ -421,7 +421,7 @@ fn a_commit_that_no_voter_could_read_is_refused() {
     scene.hops(10);
     let now = scene.net.now();
     let cleared =
-        scene.at(0).propose(now, now.steady + Duration::from_secs(60), |shop| Ok::<_, ()>(shop.tags().clear()));
+        scene.at(0).propose(now, now.steady + Duration::from_mins(1), |shop| Ok::<_, ()>(shop.tags().clear()));
     scene.hops(10);
     assert!(scene.serves(0));
     assert_eq!(cleared.err(), Some(EditError::TooLarge));

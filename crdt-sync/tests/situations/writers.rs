@@ -1,5 +1,7 @@
 //! Documents that very many replicas have written to. `WRITERS=100000` runs these with the default limits.
 
+use std::assert_matches;
+
 use crate::instructions;
 
 use std::borrow::Cow;
@@ -132,13 +134,13 @@ fn read_parts(parts: &[(u8, &[u8])]) -> Result<Option<Message<Shop>>, FrameError
 fn parts_are_read_as_the_protocol_says_and_bad_ones_are_refused() {
     let have = |more| read_parts(&[(1, &[1, 3, 1]), (1, &[7; 16]), (more, &[0])]);
     assert_eq!((have(0), have(1)), (Ok(Some(Message::Have(DotSet::new()))), Ok(None)));
-    assert!(matches!(have(2), Err(FrameError::Malformed(_))));
+    assert_matches!(have(2), Err(FrameError::Malformed(_)));
     for kind in [0, 2, 11, 36] {
         assert_eq!(read_parts(&[(1, &[1, kind])]), Err(FrameError::OutOfTurn(kind)));
     }
     let endless = [(1, &[3; 80][..]); 11];
     assert_eq!(read_parts(&endless[..10]), Ok(None));
-    assert!(matches!(read_parts(&endless), Err(FrameError::TooLarge { .. })));
+    assert_matches!(read_parts(&endless), Err(FrameError::TooLarge { .. }));
 }
 
 #[test]

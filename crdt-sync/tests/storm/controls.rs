@@ -13,7 +13,7 @@ use crate::nemesis::{Blow, Nemesis};
 use crate::tally::Tally;
 use crate::{chance, clients};
 
-const REPORTED_WITHIN: Duration = Duration::from_secs(60);
+const REPORTED_WITHIN: Duration = Duration::from_mins(1);
 
 /// Each fault, and the blows that bring it to light.
 const CONTROLS: [(Fault, &[Blow]); 6] = [

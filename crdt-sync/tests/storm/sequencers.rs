@@ -13,6 +13,7 @@ mod reboots;
 mod storm;
 mod tricks;
 
+use std::assert_matches;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
@@ -81,10 +82,10 @@ fn a_damaged_entry_does_not_stop_a_node_that_has_its_commit() {
 fn what_needs_voters_is_refused_at_once() {
     let (node, _) = lone("refused", &|| Tricky::new(memory::Memory::default()));
     for level in [Level::quorum(), Level::linearizable().and(Level::committed())] {
-        assert!(matches!(node.read_at(level, PATIENCE, |_| ()).wait(), Err(ReadError::Level(_))));
+        assert_matches!(node.read_at(level, PATIENCE, |_| ()).wait(), Err(ReadError::Level(_)));
     }
     let voters = Voters::new([node.id()]).unwrap();
-    assert!(matches!(node.change_voters(&voters, &voters, PATIENCE).wait(), Err(ChangeError::Sequenced)));
+    assert_matches!(node.change_voters(&voters, &voters, PATIENCE).wait(), Err(ChangeError::Sequenced));
 }
 
 #[test]
@@ -123,7 +124,7 @@ fn link(one: &Node<Shop>, other: &Node<Shop>) -> [blocking::Service; 2] {
 
 /// Puts a number into the ledger. A commit that runs again after it has taken effect is refused.
 fn book(node: &Node<Shop>, number: u64, within: Duration) -> Result<(), CommitError<()>> {
-    node.commit(within, |shop| shop.ledger().insert(number).then_some(()).ok_or(())).wait()
+    node.commit(within, |shop| shop.ledger().insert(number).ok_or(())).wait()
 }
 
 /// Reads the ledger linearizably.

@@ -69,7 +69,7 @@ fn serve() {
 
 /// No blow gives a node a reason for one of these events.
 fn raise_alarms(mut events: Subscription) {
-    while let Some(event) = events.wait(Duration::from_secs(86_400)) {
+    while let Some(event) = events.wait(Duration::from_hours(24)) {
         if let Event::Equivocation(_)
         | Event::Diverged { .. }
         | Event::IdentityLost { .. }

@@ -6,6 +6,7 @@
 
 mod text;
 
+use std::assert_matches;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -168,7 +169,7 @@ fn refusal(name: &str, frame: &[u8]) -> String {
     let limits = Limits::default();
     let mut reader = FrameReader::new(LinkKind::Stream, SCOPE, &limits);
     let introduced = FrameWriter::new(LinkKind::Stream, SCOPE, &limits).write(&messages()[0].1);
-    assert!(matches!(reader.read::<Page>(&introduced), Ok(Some(Message::Open(_)))));
+    assert_matches!(reader.read::<Page>(&introduced), Ok(Some(Message::Open(_))));
     let error = reader.read::<Page>(frame).expect_err(name);
     format!("{name} {} {error}\n", if frame.is_empty() { "-".into() } else { hex(frame) })
 }

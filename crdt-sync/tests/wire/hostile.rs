@@ -1,5 +1,6 @@
 //! Frames that somebody made up: each is refused with its reason, and nothing is taken in beyond the limits.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use crate::samples::{self, A, B, C, MS, Page, SCOPE, dots, varint};
@@ -199,10 +200,7 @@ fn counts_and_lengths_are_held_against_what_is_left() {
         let entries = [&[5, 0, 10, 0x80, 8][..], &varint(count), &[0; 3]].concat();
         let frame = with_check(alone(11, &[A], &entries));
         let text = FrameReader::new(LinkKind::Hint, SCOPE, &Limits::default()).read::<OrSet<String>>(&frame);
-        assert!(
-            matches!(text, Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::TooShort),
-            "{count}"
-        );
+        assert_matches!(text, Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::TooShort, "{count}");
     }
 }
 
@@ -451,7 +449,7 @@ fn every_default_stands_in_the_protocol() {
     for row in section.lines().filter(|line| line.starts_with('|')) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
         let [_, value, field] = cells[..] else { panic!("not three cells: {row}") };
-        if let Some(field) = field.strip_prefix('`').and_then(|field| field.strip_suffix('`')) {
+        if let Some(field) = field.strip_circumfix('`', '`') {
             assert_eq!(documented_ones.insert(field, documented(value)), None, "{field} stands there twice");
         }
     }
@@ -565,7 +563,7 @@ fn a_stream_whose_dictionaries_are_out_of_step_is_read_no_further() {
     let (mut writer, mut reader) = stream(&Limits::default());
     let mut frame = writer.write::<Set>(&Message::Have(dots(&[(B, 1, 5)])));
     frame.truncate(10);
-    assert!(matches!(reader.read::<Set>(&with_check(frame)), Err(FrameError::Malformed(_))));
+    assert_matches!(reader.read::<Set>(&with_check(frame)), Err(FrameError::Malformed(_)));
     assert_eq!(reader.read::<Set>(&writer.write::<Set>(&Message::Borrow)), Err(FrameError::Closed));
 
     // A frame of an earlier connection: its ids are known to nobody here.
@@ -573,9 +571,7 @@ fn a_stream_whose_dictionaries_are_out_of_step_is_read_no_further() {
     let _ = old.write::<Set>(&Message::Have(dots(&[(B, 1, 5)])));
     let late = old.write::<Set>(&Message::Have(dots(&[(B, 1, 6)])));
     let (_, mut reader) = stream(&Limits::default());
-    assert!(
-        matches!(reader.read::<Set>(&late), Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::UnknownId)
-    );
+    assert_matches!(reader.read::<Set>(&late), Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::UnknownId);
 }
 
 #[test]
@@ -586,7 +582,7 @@ fn a_stream_starts_with_open_and_says_its_scope_there_and_nowhere_else() {
     assert_eq!(reader.read::<Set>(&borrow), Err(FrameError::OutOfTurn(22)));
     let (_, mut reader) = stream(&limits);
     let again = reader.clone().read::<Set>(&with_check(alone(22, &[], &[])));
-    assert!(matches!(again, Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::NotCanonical));
+    assert_matches!(again, Err(FrameError::Malformed(error)) if error.kind == DecodeErrorKind::NotCanonical);
     assert_eq!(reader.read::<Set>(&borrow), Ok(Some(Message::Borrow)));
 }
 

@@ -25,7 +25,7 @@ fields! {
 
 const LIMIT: i128 = 1_000;
 const WINDOW: Duration = Duration::from_secs(2);
-const SESSION: Duration = Duration::from_secs(1_800);
+const SESSION: Duration = Duration::from_mins(30);
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 type App = State<Node<Shared>>;
@@ -122,7 +122,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let bind = |name| TcpListener::bind(env::var(name).unwrap_or("127.0.0.1:0".into()));
     let (http, gossip) = (bind("HTTP").await?, bind("GOSSIP").await?);
     let mut membership = Membership::new(gossip.local_addr()?, list("SEEDS"));
-    membership.retire_after = Some(Duration::from_secs(60));
+    membership.retire_after = Some(Duration::from_mins(1));
     println!("{} {}", http.local_addr()?, membership.advertise);
     let _listening = listen(&node, gossip, Security::Plain);
     let members = join(&node, membership, Security::Plain);

@@ -1,6 +1,7 @@
 //! Real processes are replaced one by one, while clients use them.
 #![cfg(unix)]
 
+use std::assert_matches;
 use std::path::Path;
 use std::process::Command;
 use std::sync::RwLock;
@@ -8,12 +9,14 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crdt_sync::RedbStorage;
+use crdt_sync::store::StorageFault;
 use service::{Launcher, Process};
 
 fn soon(what: &str, mut is_done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !is_done() {
-        assert!(start.elapsed() < Duration::from_secs(60), "never happened: {what}");
+        assert!(start.elapsed() < Duration::from_mins(1), "never happened: {what}");
         thread::sleep(Duration::from_millis(10));
     }
 }
@@ -57,6 +60,8 @@ fn replace_all(count: usize, first_program: &Path) {
     let mut all = Vec::new();
     (0..count).for_each(|number| all.push(first_launcher.start(number, &all).unwrap()));
     all.iter().for_each(|process| drop(answer(process, "GET /ready", "", "")));
+    assert_in_use(&folder.path().join("voter-0.redb"));
+
     // The processes that the load balancer sends requests to.
     let (serving, counted) = (RwLock::new(all), AtomicU64::new(0));
 
@@ -73,7 +78,7 @@ fn replace_all(count: usize, first_program: &Path) {
             let serving = serving.read().unwrap();
             turn += 1;
             let (status, body) = serving[turn % serving.len()].call("POST /hit/ada", "", "").unwrap();
-            assert!(matches!(status, 200 | 429), "{status}: {body}");
+            assert_matches!(status, 200 | 429, "{status}: {body}");
             counted.fetch_add(1, SeqCst);
         }
     });
@@ -86,6 +91,13 @@ fn replace_all(count: usize, first_program: &Path) {
     assert_eq!(all[0].call("GET /session/other", "", "").unwrap().0, 401);
     let lag = |process| answer(process, "GET /metrics", "", "").contains("\ncrdt_sync_lag_dots 0\n");
     soon("nobody waits for a process that has left", || all.iter().all(lag));
+}
+
+/// The process that has this store open may lock it with another version of redb.
+fn assert_in_use(store: &Path) {
+    for outcome in [RedbStorage::look(store).map(drop), RedbStorage::check(store), RedbStorage::delete(store)] {
+        assert_matches!(outcome.unwrap_err().fault(), StorageFault::InUse);
+    }
 }
 
 /// Stops the oldest process, which has this number, and starts its successor. A voter keeps its store.

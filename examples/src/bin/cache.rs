@@ -24,7 +24,7 @@ fn main() -> Outcome<()> {
     let policies = Policies::builder()
         .rule(on("inventory"), Policy::new(Level::quorum()))
         .rule(on("sessions"), Policy::new(Level::read_your_writes()))
-        .rule(on("catalog"), Policy::new(Level::bounded(Duration::from_secs(300))))
+        .rule(on("catalog"), Policy::new(Level::bounded(Duration::from_mins(5))))
         .otherwise(Policy::new(Level::eventual()))
         .build(&servers[3])?;
     let pages = moka::sync::Cache::new(10_000);

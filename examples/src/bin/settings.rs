@@ -56,11 +56,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     };
 
     // Until the other device has what was written here, and its own edits are here.
-    if !node.spread(1, Duration::from_secs(60)).wait() {
+    if !node.spread(1, Duration::from_mins(1)).wait() {
         return Err("no other device was heard of in a minute".into());
     }
     let start = Instant::now();
-    while node.read(|settings| settings.devices().len()) < 2 && start.elapsed() < Duration::from_secs(60) {
+    while node.read(|settings| settings.devices().len()) < 2 && start.elapsed() < Duration::from_mins(1) {
         std::thread::sleep(Duration::from_millis(10));
     }
 

@@ -6,7 +6,6 @@
 //! `shop.toml` has the rules, with one for each class of PACELC. The code that reads and writes is the same for all data.
 #![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
-use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
@@ -61,7 +60,7 @@ fn main() -> Outcome<()> {
 /// Writes and reads some data, and says what each got.
 fn visit(server: &Node<Shop>, policies: &Policies, data: &str, accepted: &mut Vec<String>) -> Outcome<String> {
     let (mut session, line) = (server.session()?, format!("{data} {}", accepted.len()));
-    let write = session.with(policies.of(data)).write(PATIENCE, |shop| Ok::<_, Infallible>(shop.insert(line.clone())));
+    let write = session.with(policies.of(data)).write(PATIENCE, |shop| Ok::<_, !>(shop.insert(line.clone())));
     let written = match write.wait() {
         Ok(written) => {
             accepted.push(line);

@@ -380,8 +380,8 @@ impl ObjectId {
             _ => return None,
         };
         let mut bytes = [0; 32];
-        for (byte, digits) in bytes.iter_mut().zip(text.chunks_exact(2)) {
-            *byte = nibble(digits[0])? << 4 | nibble(digits[1])?;
+        for (byte, &[high, low]) in bytes.iter_mut().zip(text.as_chunks().0) {
+            *byte = nibble(high)? << 4 | nibble(low)?;
         }
         Some(ObjectId { bytes, length })
     }
@@ -467,7 +467,7 @@ impl GitError {
     pub(super) fn failed(command: &str, complaint: &[u8]) -> Self {
         let complaint = String::from_utf8_lossy(complaint);
         let message = complaint.lines().next().unwrap_or("it ended without a word");
-        let message = message.strip_prefix("fatal: ").unwrap_or(message).to_owned();
+        let message = message.trim_prefix("fatal: ").to_owned();
         GitError::Failed { command: command.to_owned(), message }
     }
 

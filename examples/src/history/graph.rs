@@ -236,8 +236,8 @@ mod tests {
             let own: Vec<usize> = (0..plan.steps.len()).filter(|at| plan.steps[*at].replica == replica).collect();
             assert_eq!(own.iter().filter(|at| plan.steps[**at].begins).count(), 1);
             assert_eq!(own.iter().filter(|at| plan.steps[**at].ends).count(), 1);
-            for pair in own.windows(2) {
-                assert_eq!(plan.steps[pair[1]].parents[0], pair[0]);
+            for &[parent, child] in own.array_windows() {
+                assert_eq!(plan.steps[child].parents[0], parent);
             }
         }
     }

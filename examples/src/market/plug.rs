@@ -65,7 +65,7 @@ async fn sell(node: &Node<Stall>, loaves: u64) -> Outcome {
 async fn show(nodes: [&Node<Stall>; 3], loaves: [i128; 3], out: &mut impl Write) -> Outcome {
     let start = Instant::now();
     for ((name, node), loaves) in ["Warehouse", "Kiosk", "Van"].into_iter().zip(nodes).zip(loaves) {
-        let right = node.until(Duration::from_secs(60), |stall| (stall.loaves().value() == loaves).then_some(()));
+        let right = node.until(Duration::from_mins(1), |stall| (stall.loaves().value() == loaves).then_some(()));
         right.await?.ok_or(format!("{name} does not get to {loaves} loaves"))?;
         writeln!(out, "     {name:<9}  {loaves} loaves  after {} ms", start.elapsed().as_millis())?;
     }

@@ -171,7 +171,7 @@ fn check_archive(bytes: &[u8]) -> bool {
     if let Ok(id) = archive.save(&state, Some("now"), 1, crdt_core::Retention::default()) {
         archive.erase(&state, &[]);
         let again = Archive::<Document>::decode(&archive.encode()).expect("own bytes");
-        let shown = state.without_hidden(&<Document as crdt_core::DotStore>::plain_shape());
+        let shown = state.without_hidden(&<Document as DotStore>::plain_shape());
         assert_eq!(again.view(id).expect("it was saved").live(), shown.live());
     }
     true

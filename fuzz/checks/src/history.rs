@@ -55,7 +55,7 @@ impl<S: Sample> World<S> {
             deltas: Vec::new(),
             stale: Vec::new(),
         };
-        for step in script.chunks_exact(2).take(STEPS_MAX) {
+        for step in script.as_chunks::<2>().0.iter().take(STEPS_MAX) {
             let (who, action) = (usize::from(step[0]) % REPLICAS, step[0] / REPLICAS as u8);
             world.step(who, action, step[1]);
         }

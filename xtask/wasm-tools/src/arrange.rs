@@ -1,7 +1,6 @@
 //! Gives functions the numbers with which the wasm compresses best. What it does stays the same.
 
 use std::cmp::Reverse;
-use std::convert::Infallible;
 use std::error::Error;
 
 use wasm_encoder::reencode::{self, Reencode};
@@ -51,7 +50,7 @@ struct Reorder {
 }
 
 impl Reencode for Reorder {
-    type Error = Infallible;
+    type Error = !;
 
     /// Engines ignore the hint of alignment, and one value compresses better than four.
     fn mem_arg(&mut self, place: wasmparser::MemArg) -> Result<MemArg, reencode::Error> {

@@ -62,7 +62,7 @@ fn one_or_more_items_answer_as_a_vector_does() {
     let mut roll = dice();
     for _ in 0..300 {
         let mut plain: Vec<usize> = (0..roll(3)).collect();
-        let mut row: OneOrMore<[usize; 1]> = plain.iter().copied().collect();
+        let mut row: OneOrMore<usize, 1> = plain.iter().copied().collect();
         assert_eq!(row.spilled(), plain.len() > 1);
         for item in 10..15 {
             let at = roll(plain.len() + 1);

@@ -4,12 +4,10 @@ use alloc::vec::{self, Vec};
 use core::ops::{Deref, DerefMut, RangeBounds};
 use core::{mem, slice};
 
-use smallvec::Array;
-
-/// One item needs no allocation, however long the array `A` is. More lie in a `Vec`, which grows by the same code for all types.
-pub enum OneOrMore<A: Array> {
-    One(A::Item),
-    More(Vec<A::Item>),
+/// One item needs no allocation, whatever `N` is. More lie in a `Vec`, which grows by the same code for all types.
+pub enum OneOrMore<T, const N: usize> {
+    One(T),
+    More(Vec<T>),
 }
 
 use OneOrMore::{More, One};
@@ -17,13 +15,13 @@ use OneOrMore::{More, One};
 /// Whether a last item leaves the heap when the row shrinks or is cloned. The build for browsers saves that code.
 const GOES_BACK: bool = cfg!(not(crdt_small));
 
-impl<T> OneOrMore<[T; 1]> {
-    pub fn from_buf([item]: [T; 1]) -> Self {
+impl<T> OneOrMore<T, 1> {
+    pub fn inline([item]: [T; 1]) -> Self {
         One(item)
     }
 }
 
-impl<A: Array> OneOrMore<A> {
+impl<T, const N: usize> OneOrMore<T, N> {
     pub fn new() -> Self {
         More(Vec::new())
     }
@@ -34,11 +32,11 @@ impl<A: Array> OneOrMore<A> {
         row
     }
 
-    pub fn as_slice(&self) -> &[A::Item] {
+    pub fn as_slice(&self) -> &[T] {
         self
     }
 
-    pub fn as_mut_slice(&mut self) -> &mut [A::Item] {
+    pub fn as_mut_slice(&mut self) -> &mut [T] {
         self
     }
 
@@ -50,12 +48,12 @@ impl<A: Array> OneOrMore<A> {
         matches!(self, More(items) if items.capacity() > 0)
     }
 
-    fn take_one(&mut self) -> A::Item {
+    fn take_one(&mut self) -> T {
         let One(item) = mem::take(self) else { unreachable!("the caller has seen one item") };
         item
     }
 
-    fn spill(&mut self) -> &mut Vec<A::Item> {
+    fn spill(&mut self) -> &mut Vec<T> {
         if let One(_) = self {
             let mut items = Vec::with_capacity(2);
             items.push(self.take_one());
@@ -80,7 +78,7 @@ impl<A: Array> OneOrMore<A> {
     }
 
     #[cfg_attr(not(crdt_small), inline)]
-    pub fn push(&mut self, item: A::Item) {
+    pub fn push(&mut self, item: T) {
         if self.capacity() == 0 {
             // It owns nothing, and not dropping it saves a call.
             mem::forget(mem::replace(self, One(item)));
@@ -89,15 +87,15 @@ impl<A: Array> OneOrMore<A> {
         }
     }
 
-    pub fn insert(&mut self, at: usize, item: A::Item) {
+    pub fn insert(&mut self, at: usize, item: T) {
         if at == self.len() { self.push(item) } else { self.spill().insert(at, item) }
     }
 
-    pub fn remove(&mut self, at: usize) -> A::Item {
+    pub fn remove(&mut self, at: usize) -> T {
         if let (One(_), 0) = (&self, at) { self.take_one() } else { self.spill().remove(at) }
     }
 
-    pub fn pop(&mut self) -> Option<A::Item> {
+    pub fn pop(&mut self) -> Option<T> {
         Some(self.remove(self.len().checked_sub(1)?))
     }
 
@@ -105,11 +103,11 @@ impl<A: Array> OneOrMore<A> {
         self.spill().append(other.spill());
     }
 
-    pub fn drain(&mut self, range: impl RangeBounds<usize>) -> vec::Drain<'_, A::Item> {
+    pub fn drain(&mut self, range: impl RangeBounds<usize>) -> vec::Drain<'_, T> {
         self.spill().drain(range)
     }
 
-    pub fn retain(&mut self, mut keeps: impl FnMut(&mut A::Item) -> bool) {
+    pub fn retain_mut(&mut self, mut keeps: impl FnMut(&mut T) -> bool) {
         match self {
             One(item) => {
                 if !keeps(item) {
@@ -121,13 +119,13 @@ impl<A: Array> OneOrMore<A> {
     }
 }
 
-impl<A: Array> Default for OneOrMore<A> {
+impl<T, const N: usize> Default for OneOrMore<T, N> {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl<A: Array<Item: Clone>> Clone for OneOrMore<A> {
+impl<T: Clone, const N: usize> Clone for OneOrMore<T, N> {
     fn clone(&self) -> Self {
         match self {
             One(item) => One(item.clone()),
@@ -137,12 +135,12 @@ impl<A: Array<Item: Clone>> Clone for OneOrMore<A> {
     }
 }
 
-impl<A: Array> Deref for OneOrMore<A> {
-    type Target = [A::Item];
+impl<T, const N: usize> Deref for OneOrMore<T, N> {
+    type Target = [T];
 
     // Nearly every step of a merge comes through here, and Node 20 inlines no calls in wasm.
     #[inline(always)]
-    fn deref(&self) -> &[A::Item] {
+    fn deref(&self) -> &[T] {
         match self {
             One(item) => slice::from_ref(item),
             More(items) => items,
@@ -150,9 +148,9 @@ impl<A: Array> Deref for OneOrMore<A> {
     }
 }
 
-impl<A: Array> DerefMut for OneOrMore<A> {
+impl<T, const N: usize> DerefMut for OneOrMore<T, N> {
     #[inline(always)]
-    fn deref_mut(&mut self) -> &mut [A::Item] {
+    fn deref_mut(&mut self) -> &mut [T] {
         match self {
             One(item) => slice::from_mut(item),
             More(items) => items,
@@ -160,16 +158,16 @@ impl<A: Array> DerefMut for OneOrMore<A> {
     }
 }
 
-impl<A: Array> Extend<A::Item> for OneOrMore<A> {
-    fn extend<I: IntoIterator<Item = A::Item>>(&mut self, items: I) {
+impl<T, const N: usize> Extend<T> for OneOrMore<T, N> {
+    fn extend<I: IntoIterator<Item = T>>(&mut self, items: I) {
         for item in items {
             self.push(item);
         }
     }
 }
 
-impl<A: Array> FromIterator<A::Item> for OneOrMore<A> {
-    fn from_iter<I: IntoIterator<Item = A::Item>>(items: I) -> Self {
+impl<T, const N: usize> FromIterator<T> for OneOrMore<T, N> {
+    fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut row = Self::new();
         row.extend(items);
         row
@@ -187,9 +185,9 @@ impl<T> Iterator for IntoIter<T> {
     }
 }
 
-impl<A: Array> IntoIterator for OneOrMore<A> {
-    type Item = A::Item;
-    type IntoIter = IntoIter<A::Item>;
+impl<T, const N: usize> IntoIterator for OneOrMore<T, N> {
+    type Item = T;
+    type IntoIter = IntoIter<T>;
 
     fn into_iter(self) -> Self::IntoIter {
         match self {
@@ -199,9 +197,9 @@ impl<A: Array> IntoIterator for OneOrMore<A> {
     }
 }
 
-impl<'r, A: Array> IntoIterator for &'r OneOrMore<A> {
-    type Item = &'r A::Item;
-    type IntoIter = slice::Iter<'r, A::Item>;
+impl<'r, T, const N: usize> IntoIterator for &'r OneOrMore<T, N> {
+    type Item = &'r T;
+    type IntoIter = slice::Iter<'r, T>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.iter()

@@ -19,7 +19,7 @@ fn with_cards(cards: &str) -> [Person; 2] {
 
 fn cards(all: &All) -> String {
     let cards = all.board().iter().flatten().flat_map(|column| column.iter());
-    cards.map(|card| card.map(Text::to_string).unwrap_or_default()).collect::<Vec<_>>().join(" ")
+    cards.map(|card| card.map_or_default(Text::to_string)).collect::<Vec<_>>().join(" ")
 }
 
 #[test]

@@ -14,7 +14,7 @@ impl<V: Enrolled + Removable> Enrolled for List<V> {
     const SHARES_PATHS: bool = true;
 
     fn perform(list: &mut Edit<'_, Self>, op: &ListOp<StoreOp<V>>) -> Result<(), Refused> {
-        let mut items: Vec<(Dot, usize)> = list.view().map(|list| list.ids().zip(0..).collect()).unwrap_or_default();
+        let mut items: Vec<(Dot, usize)> = list.view().map_or_default(|list| list.ids().zip(0..).collect());
         items.sort_unstable();
         let index = |item: &u8| items.get(usize::from(*item) % items.len().max(1)).map(|(_, index)| *index);
         match op {

@@ -21,7 +21,7 @@ impl<T: Element + Few> Enrolled for MvRegister<T> {
         match op {
             RegisterOp::Write(value) => register.write(value.clone()),
             RegisterOp::WriteOverFirst(value) => {
-                let siblings = register.view().map(|register| register.siblings().dots).unwrap_or_default();
+                let siblings = register.view().map_or_default(|register| register.siblings().dots);
                 let first: DotSet = siblings.iter().take(1).collect();
                 register.write_over(&first, value.clone());
             }

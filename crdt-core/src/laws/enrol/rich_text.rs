@@ -35,8 +35,8 @@ impl Enrolled for RichText {
     }
 
     fn read(&self) -> <Self::Spec as Specification>::Value {
-        let letters = [Some(self.main()), self.flow(&cell())]
-            .map(|flow| flow.map(|flow| flow.text().read().letters).unwrap_or_default());
+        let letters =
+            [Some(self.main()), self.flow(&cell())].map(|flow| flow.map_or_default(|flow| flow.text().read().letters));
         (letters, self.main().passage(..).blocks[0].1.get("level").cloned().and_then(u8::from_value))
     }
 

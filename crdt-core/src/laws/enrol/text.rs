@@ -15,7 +15,7 @@ impl Enrolled for Text {
         match op {
             TextOp::Insert(place, letters) => text.insert(position(*place, text.len()), letters),
             TextOp::Remove(letters) => {
-                let now: Vec<char> = text.view().map(|text| text.chars().collect()).unwrap_or_default();
+                let now: Vec<char> = text.view().map_or_default(|text| text.chars().collect());
                 // Whole runs, from the end, so that the positions before them stay.
                 let mut end = now.len();
                 while end > 0 {

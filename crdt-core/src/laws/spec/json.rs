@@ -81,7 +81,7 @@ impl<'a> Effect<'a> {
             before = value_at(&place, seen);
         }
 
-        let content = before.map(|before| steps_below(&place, before, seen)).unwrap_or_default();
+        let content = before.map_or_default(|before| steps_below(&place, before, seen));
         let sweeps = sweeps.map(|sweeps| (remains_on_way(&place, seen), sweeps));
         Self { maker: is_whole.then_some(event.id), event, sweeps, place, before, content }
     }

@@ -184,7 +184,7 @@ fn order(view: &View<'_, TextOp>) -> Option<String> {
     }
     let deepest = (0..tree.branches.len()).map(|branch| tree.way_up(branch).len()).max();
     let text = tree.text().into_iter().map(|at| tree.letters[at].letter).collect();
-    Some(text).filter(|_| deepest.unwrap_or(0) < DEPTH_MAX)
+    (deepest.unwrap_or(0) < DEPTH_MAX).then_some(text)
 }
 
 impl Specification for Typed {

@@ -89,7 +89,7 @@ impl Planner {
         let stored = |base_index: usize| list.stored_indexes[base_index].map(|index| list.stored_items[index].1);
 
         // The caller may leave out an unchanged item. The matching then reads it from the store.
-        let read_left_out = |base_index: usize| stored(base_index).map(View::read).unwrap_or_default();
+        let read_left_out = |base_index: usize| stored(base_index).map_or_default(View::read);
         // Fields that are stored but missing from the base are unknown to the caller. They survive only if their item
         // is matched.
         let has_unknown = |base_index: usize| {

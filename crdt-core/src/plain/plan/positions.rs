@@ -57,7 +57,7 @@ impl Positions {
     fn add(&mut self, mut slot: usize, items: isize) {
         while let Some(sum) = self.changes.get_mut(slot) {
             *sum = sum.wrapping_add_signed(items);
-            slot += slot & slot.wrapping_neg();
+            slot += slot.isolate_lowest_one();
         }
     }
 }

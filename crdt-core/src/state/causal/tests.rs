@@ -1,3 +1,5 @@
+use core::assert_matches;
+
 use super::*;
 use crate::{OrSet, ReplicaId};
 use alloc::string::ToString;
@@ -27,7 +29,7 @@ fn each_way_to_be_invalid_is_found_and_told_by_its_dot() {
     assert_eq!(unseen, (Invalid::NotSeen(second), named("live dot DOT was never seen")));
 
     let unseen = Causal::from_parts(sound.held.store.clone(), DotSet::new(), 0).unwrap_err();
-    assert!(matches!(unseen, Invalid::NotSeen(_)));
+    assert_matches!(unseen, Invalid::NotSeen(_));
     let mut doubled = sound.held.store.clone();
     doubled.graft(second, 7);
     let twice = Causal::from_parts(doubled, sound.seen.clone(), 0).unwrap_err();

@@ -79,7 +79,7 @@ impl<S: DotStore> Draft<S> {
     ) -> Result<(R, bool, Report), EditError> {
         let mut reporter = wanted.map(|wanted| Reporter::for_edit(&self.state, wanted));
         let (answer, has_changed) = self.step(reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>), f)?;
-        Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
+        Ok((answer, has_changed, reporter.map_or_default(|reporter| reporter.finish(&self.state))))
     }
 
     /// Runs one closure in the draft's transaction, and leaves that open for the next step. `observer` is told of each

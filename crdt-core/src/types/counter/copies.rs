@@ -104,7 +104,7 @@ impl Counter {
             }
             // An undo that removes one entry of a copy removes all four.
             (Query::Removal(removal), Some(_)) => {
-                for (.., first) in now.map(|now| now.copies_among(removal.dots)).unwrap_or_default() {
+                for (.., first) in now.map_or_default(|now| now.copies_among(removal.dots)) {
                     removal.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
                 }
             }

@@ -85,8 +85,7 @@ impl Edit<'_, GCounter> {
             return Ok(());
         }
         let me = self.replica();
-        let (total, observed) =
-            self.view().map_or_else(Default::default, |counter| (counter.of(me), counter.totals.dots_of(me)));
+        let (total, observed) = self.view().map_or_default(|counter| (counter.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(amount).ok_or(EditError::Overflow)?);
         observed.iter().for_each(|dot| self.retire_here(*dot));
         Ok(())

@@ -170,7 +170,7 @@ impl Edit<'_, PnCounter> {
         }
         let me = self.replica();
         let (total, observed) =
-            self.view().map_or_else(Default::default, |counter| (counter.totals.of(me), counter.totals.dots_of(me)));
+            self.view().map_or_default(|counter| (counter.totals.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(up, down)?);
         observed.iter().for_each(|dot| self.retire_here(*dot));
         Ok(())
@@ -183,8 +183,7 @@ is_totals!(PnCounter, UpDown, {
         Totals::reissue(entry, now.map(|counter| -> &Totals<_> { &counter.totals }), undoing);
         let (Query::Amount(Amount(next)) | Query::Total(query::Total { next, .. })) = undoing.query else { return };
         let me = next.replica();
-        let (total, observed) =
-            now.map_or_else(Default::default, |counter| (counter.totals.of(me), counter.totals.dots_of(me)));
+        let (total, observed) = now.map_or_default(|counter| (counter.totals.of(me), counter.totals.dots_of(me)));
         let Query::Total(query) = &mut undoing.query else {
             *entry = UpDown { up: entry.down.saturating_sub(total.down), down: entry.up.saturating_sub(total.up) };
             return;

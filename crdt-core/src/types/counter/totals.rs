@@ -298,7 +298,7 @@ impl<T: Total> Totals<T> {
     }
 
     /// The dots of a replica's rows.
-    pub(super) fn dots_of(&self, replica: ReplicaId) -> SmallVec<[Dot; 1]> {
+    pub(super) fn dots_of(&self, replica: ReplicaId) -> SmallVec<Dot, 1> {
         self.rows_of(replica).filter_map(|row| Dot::new(replica, row.counter)).collect()
     }
 
@@ -404,7 +404,7 @@ impl<T: Total> Totals<T> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let row_count = dots.iter().map(|dots| dots.len()).sum();
         let mut totals = T::read_column(row_count, from)?.into_iter();
-        let store = |dots: SmallVec<[Dot; 1]>| {
+        let store = |dots: SmallVec<Dot, 1>| {
             let mut store = Self::default();
             for (dot, total) in dots.into_iter().zip(totals.by_ref()) {
                 store.graft(dot, total);

@@ -65,7 +65,7 @@ impl Edit<'_, DwFlag> {
     }
 
     fn call(&mut self, enable: bool) {
-        let observed = self.view().map(|flag| flag.calls.dots()).unwrap_or_default();
+        let observed = self.view().map_or_default(|flag| flag.calls.dots());
         self.put(enable);
         observed.iter().for_each(|dot| self.retire_here(*dot));
     }

@@ -58,7 +58,7 @@ impl EwFlag {
 impl Edit<'_, EwFlag> {
     /// Sets the flag. This wins over every concurrent disable, even if the flag is set already.
     pub fn enable(&mut self) {
-        let observed = self.view().map(|flag| flag.enables.dots()).unwrap_or_default();
+        let observed = self.view().map_or_default(|flag| flag.enables.dots());
         self.put(());
         observed.iter().for_each(|dot| self.retire_here(*dot));
     }

@@ -131,9 +131,7 @@ impl JsonRows<'_> {
     /// map by index. Each piece ends at a character boundary.
     fn pieces(&mut self, text: &str) {
         let count = text.len().div_ceil(PIECE_BYTES);
-        let start = |piece: usize| {
-            (piece * PIECE_BYTES..text.len()).find(|at| text.is_char_boundary(*at)).unwrap_or(text.len())
-        };
+        let start = |piece: usize| text.ceil_char_boundary(piece * PIECE_BYTES);
 
         self.to.value(&count.into());
         self.to.tag(Tag::OBJECT);

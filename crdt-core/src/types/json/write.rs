@@ -243,7 +243,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
         while left.count() > 0 {
             if let Some(first) = self.list().insert_rows(index, &left, times)? {
                 // If an earlier row went in by itself, `first` is not the first dot of all rows.
-                return Ok(Some(first).filter(|_| left.count() == rows.count()));
+                return Ok((left.count() == rows.count()).then_some(first));
             }
 
             let (content, rest) = left.split_first().ok_or(UNFIT)?;

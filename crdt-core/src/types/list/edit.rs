@@ -34,7 +34,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
             ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::types::view::item(id)), false));
         }
 
-        let mut dots = self.view().map(|list| list.dots_in(start, end - start)).unwrap_or_default();
+        let mut dots = self.view().map_or_default(|list| list.dots_in(start, end - start));
         dots.order_by_key(|run| run.first());
         self.retire_runs(&dots);
         self.retire_lone_moves();
@@ -42,7 +42,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
 
     /// Like [`replace_value`](Self::replace_value), but the key is never empty in between. So it keeps its stored spelling.
     pub(crate) fn overwrite_value(&mut self) -> Name {
-        let mut old = self.view().map(|list| list.dots_in(0, list.len())).unwrap_or_default();
+        let mut old = self.view().map_or_default(|list| list.dots_in(0, list.len()));
         old.order_by_key(|run| run.first());
         let item = self.add_value();
         self.retire_runs(&old);
@@ -166,7 +166,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
     }
 
     fn move_into(&mut self, branch: &Branch, item: &Name) {
-        let old = self.view().map(|list| list.moves_of(item)).unwrap_or_default();
+        let old = self.view().map_or_default(|list| list.moves_of(item));
         self.put(ItemEntry { item: item.clone(), what: What::Moved(branch.clone()) });
         old.into_iter().for_each(|dot| self.retire_here(dot));
     }
@@ -177,7 +177,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         self.sweep(Items::add_remains);
 
         // The sweep has removed what is left of whole items. Of other items, only moves can be left.
-        for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
+        for (id, dot) in self.view().map_or_default(Items::lone_moves) {
             // If the insertion has not arrived, the item is still to come.
             if self.has_seen(id) {
                 self.retire_here(dot);
@@ -209,7 +209,7 @@ impl<M: Removable> Items<M> {
 
     /// Returns the dots of all moves of an item.
     pub(super) fn moves_of(&self, item: &Name) -> Vec<Dot> {
-        self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).collect()).unwrap_or_default()
+        self.find(item).map_or_default(|slot| self.moves.of(slot).map(|(dot, _)| dot).collect())
     }
 
     /// The moves of items that are not there, and those inside them, each with the id of its item.

@@ -2,6 +2,7 @@
 #![allow(dead_code, unreachable_pub, reason = "a struct for one test does not use all that the macro makes")]
 
 use alloc::collections::BTreeMap;
+use std::assert_matches;
 use std::prelude::rust_2024::*;
 use std::string::ToString;
 use std::vec;
@@ -154,7 +155,7 @@ fn history(seed: u64) {
                 Ok::<_, EditError>(())
             });
 
-            assert!(matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. })));
+            assert_matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. }));
             assert_eq!(states[at].encode(), before);
             check(&states[at]);
             let delta = edit(&mut states[at], &mut writers[at], &mut chance);

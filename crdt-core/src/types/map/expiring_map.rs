@@ -50,7 +50,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// crdt_core::fields! {
 ///     struct Gate { hits: ExpiringMap<String, Counter>, sessions: ExpiringMap<String, LwwRegister<String>> }
 /// }
-/// const MINUTE: Duration = Duration::from_secs(60);
+/// const MINUTE: Duration = Duration::from_mins(1);
 /// let second = |second: u64| Timestamp::new(second * 1_000, 0);
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, mut b) = (Causal::<Gate>::new(), Causal::<Gate>::new());
@@ -281,7 +281,7 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
 
         let filler = touch::filler(&dated.value).expect("a key without a value has expired");
         let entry = (key.clone(), (touch::key_for(deadline_ms), filler));
-        let earlier = dated.touches().map(dots_of).unwrap_or_default();
+        let earlier = dated.touches().map_or_default(dots_of);
         self.retire_runs(&earlier);
         self.put(entry);
         true
@@ -323,7 +323,7 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         let is_meant = |stored: &Value| K::from_any_spelling(stored).is_some_and(|stored| stored.borrow() == key);
         self.retire_unfit_under(&|step| matches!(step, Step::Key(stored) if is_meant(stored)));
         let Some(dated) = self.view().and_then(|map| map.values.get(key)) else { return 0 };
-        let touches = dated.touches().map(dots_of).unwrap_or_default();
+        let touches = dated.touches().map_or_default(dots_of);
         let writes = dots_of(&dated.value);
         self.retire_runs(&touches);
         self.retire_runs(&writes)

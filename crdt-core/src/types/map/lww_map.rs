@@ -160,7 +160,7 @@ impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
     }
 
     fn write(&mut self, stamp: Timestamp, key: K, value: Option<T>) {
-        let observed: SmallVec<[Dot; 1]> = match self.view().and_then(|map| map.writes.get(&key)) {
+        let observed: SmallVec<Dot, 1> = match self.view().and_then(|map| map.writes.get(&key)) {
             Some(writes) => writes.iter().map(|write| write.dot).collect(),
             None => SmallVec::new(),
         };

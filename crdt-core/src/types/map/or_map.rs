@@ -136,7 +136,7 @@ impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
         let is_meant =
             |stored: &crate::Value| K::from_any_spelling(stored).is_some_and(|stored| stored.borrow() == key);
         self.retire_unfit_under(&|step| matches!(step, crate::Step::Key(stored) if is_meant(stored)));
-        let dots = self.get(key).map(dots_of).unwrap_or_default();
+        let dots = self.get(key).map_or_default(dots_of);
         self.retire_runs(&dots)
     }
 

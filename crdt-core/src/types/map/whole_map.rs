@@ -165,7 +165,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     pub fn clear(&mut self) {
         self.sweep(WholeMap::add_remains);
         self.retire_unfit(|| None, false);
-        for key in self.view().map(|map| map.keys().cloned().collect::<Vec<_>>()).unwrap_or_default() {
+        for key in self.view().map_or_default(|map| map.keys().cloned().collect::<Vec<_>>()) {
             self.values(key).remove(..);
         }
     }

@@ -130,7 +130,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Edit<'_, Merged<T>> {
 
         // Fields that `T` writes and does not read are dropped here. Otherwise no later write would replace this one.
         let merged = encode(&T::deserialize(Read(merged)).expect("the type in a `Merged` reads what it writes"));
-        let replaced = self.view().map(Merged::replaceable).unwrap_or_default();
+        let replaced = self.view().map_or_default(Merged::replaceable);
         self.put(merged);
         replaced.into_iter().for_each(|dot| self.retire_here(dot));
         true

@@ -109,7 +109,7 @@ impl<T: Element> MvRegister<T> {
 impl<T: Element> Edit<'_, MvRegister<T>> {
     /// Writes a value, which replaces all values that this replica has seen.
     pub fn write(&mut self, value: impl Into<T>) {
-        let observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
+        let observed = self.view().map_or_default(|register| register.siblings.dots());
         self.put(value.into());
         self.retire_unfit(|| None, true);
         observed.iter().for_each(|dot| self.retire_overwritten(*dot));
@@ -118,7 +118,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
     /// Writes a value that replaces only the values with the given dots. Other values stay beside it. Use this for a
     /// caller that read the register earlier or on another machine.
     pub fn write_over(&mut self, dots: &DotSet, value: impl Into<T>) {
-        let mut observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
+        let mut observed = self.view().map_or_default(|register| register.siblings.dots());
         observed.retain(|dot| dots.contains(*dot));
         self.put(value.into());
         observed.iter().for_each(|dot| self.retire_here(*dot));

@@ -73,7 +73,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
 }
 
 fn differ<T: PartialEq>(siblings: &Siblings<T>) -> bool {
-    siblings.values.windows(2).any(|pair| pair[0] != pair[1])
+    siblings.values.array_windows().any(|[one, next]| one != next)
 }
 
 #[cfg(test)]

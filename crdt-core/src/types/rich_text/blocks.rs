@@ -78,7 +78,7 @@ impl Parser {
     pub(crate) const STORED: Self = Self { depth: 0, is_stored: true, is_marks: false };
 
     pub(crate) fn blocks(self, data: &Value) -> Checked<Vec<Block>> {
-        let line = |line: &str| self.block(&record([("content", line.strip_suffix('\r').unwrap_or(line).into())]));
+        let line = |line: &str| self.block(&record([("content", line.trim_suffix('\r').into())]));
         let blocks = match data {
             Value::Text(text) => text.split('\n').map(line).collect(),
             _ => each(data, |block| self.block(block)),

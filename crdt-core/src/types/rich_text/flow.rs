@@ -108,7 +108,7 @@ impl Flow {
     #[must_use]
     pub fn origin_runs(&self, range: Range<usize>) -> Vec<DotRun> {
         let range = self.clamped(&range);
-        self.text.places().map_or_else(Vec::new, |order| order.origins_at(range.start, range.len()))
+        self.text.places().map_or_default(|order| order.origins_at(range.start, range.len()))
     }
 
     /// Tells an undo which entries have to stay when it removes the characters `dots`, the first of which has the name

@@ -41,7 +41,7 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
         let mut rest = text.as_str();
         hash::of(0, &value).to_le_bytes().into_iter().for_each(|byte| head.push(byte.into()));
         while !rest.is_empty() {
-            let end = (0..=PART_BYTES.min(rest.len())).rfind(|end| rest.is_char_boundary(*end)).unwrap_or(rest.len());
+            let end = rest.floor_char_boundary(PART_BYTES);
             let mut key = String::from(name) + &head;
             key.push((b'0' + parts.len() as u8).into());
             parts.push((key, rest[..end].into()));

@@ -191,7 +191,7 @@ impl FlowEdit<'_, '_> {
 
     /// Makes an embed that of a new table.
     pub(super) fn name_table(&mut self, index: usize) -> String {
-        let id = self.edit.next_dot(1).map(new_table).unwrap_or_default();
+        let id = self.edit.next_dot(1).map_or_default(new_table);
         self.set_embed(index, TABLE, id.as_str());
         id
     }
@@ -201,7 +201,7 @@ impl Edit<'_, RichText> {
     /// Returns a table as it is now.
     #[must_use]
     pub fn table(&self, id: &str) -> Table {
-        self.view().map(|all| all.table(id)).unwrap_or_default()
+        self.view().map_or_default(|all| all.table(id))
     }
 
     /// Inserts so many empty rows or columns before the one at an index. Beyond the limits of a [`Table`], that is too large.
@@ -269,9 +269,7 @@ impl Edit<'_, RichText> {
     fn remove_flows(&mut self, table: &str, goes: &dyn Fn(&FlowId) -> bool) -> Vec<String> {
         let mut dots = Vec::new();
         let mut inner = Vec::new();
-        for flow in
-            self.view().map(|all| all.flows_of(table)).unwrap_or_default().into_iter().filter(|flow| goes(&flow.id))
-        {
+        for flow in self.view().map_or_default(|all| all.flows_of(table)).into_iter().filter(|flow| goes(&flow.id)) {
             dots.extend_from_slice(&dots_of(&flow.text));
             for (_, held) in flow.styles.iter() {
                 dots.push(held.dot.into());

@@ -150,7 +150,7 @@ impl Sequence {
     }
 
     fn covered_character(&self, key: &Key) -> char {
-        self.covered.get(key).map_or_else(char::default, |(_, character)| *character)
+        self.covered.get(key).map_or_default(|(_, character)| *character)
     }
 
     pub(super) fn covered_text(&self, span: Span) -> String {

@@ -218,7 +218,7 @@ fn mixed(manner: Manner) -> usize {
         typed.iter().for_each(|typed| base.hear(typed));
         let text = base.text();
         let passages = text.trim_matches('.');
-        let changes = passages.as_bytes().windows(2).filter(|pair| pair[0] != pair[1]).count();
+        let changes = passages.as_bytes().array_windows().filter(|[one, next]| one != next).count();
         mixed += usize::from(changes + 1 != writers || passages.contains('.'));
     }
     mixed

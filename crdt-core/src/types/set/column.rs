@@ -178,7 +178,7 @@ impl<T> Elements<T> {
 }
 
 /// The dots of one set.
-pub(super) struct DotsOfStore(SmallVec<[DotRun; 1]>);
+pub(super) struct DotsOfStore(SmallVec<DotRun, 1>);
 
 impl DotsOfStore {
     pub(super) fn len(&self) -> usize {

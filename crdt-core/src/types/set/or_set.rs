@@ -155,14 +155,14 @@ impl<T: Element> OrSet<T> {
 
     /// The dots of an element's inserts, ascending.
     #[inline]
-    fn dots_of<Q>(&self, element: &Q) -> SmallVec<[Dot; 1]>
+    fn dots_of<Q>(&self, element: &Q) -> SmallVec<Dot, 1>
     where
         T: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
         match self.elements.get(element) {
             None => SmallVec::new(),
-            Some(Dots::One(dot)) => SmallVec::from_buf([*dot]),
+            Some(Dots::One(dot)) => SmallVec::inline([*dot]),
             Some(Dots::Many(dots)) => core::iter::once(dots.0).chain(dots.1.iter().copied()).collect(),
         }
     }
@@ -173,7 +173,7 @@ impl<T: Element> Edit<'_, OrSet<T>> {
     /// was in the set already.
     pub fn insert(&mut self, element: impl Into<T>) -> bool {
         let element = element.into();
-        let observed = self.view().map(|set| set.dots_of(&element)).unwrap_or_default();
+        let observed = self.view().map_or_default(|set| set.dots_of(&element));
         self.put(element);
         observed.iter().for_each(|dot| self.retire_here(*dot));
         observed.is_empty()
@@ -186,7 +186,7 @@ impl<T: Element> Edit<'_, OrSet<T>> {
         T: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
-        let observed = self.view().map(|set| set.dots_of(element)).unwrap_or_default();
+        let observed = self.view().map_or_default(|set| set.dots_of(element));
         observed.iter().for_each(|dot| self.retire_here(*dot));
         observed.len()
     }

@@ -126,7 +126,7 @@ impl<T: Element> Edit<'_, RwSet<T>> {
     }
 
     fn call(&mut self, element: T, insert: bool) {
-        let observed: SmallVec<[Dot; 1]> = match self.view().and_then(|set| set.calls.get(&element)) {
+        let observed: SmallVec<Dot, 1> = match self.view().and_then(|set| set.calls.get(&element)) {
             Some(calls) => calls.iter().map(|(dot, _)| *dot).collect(),
             None => SmallVec::new(),
         };

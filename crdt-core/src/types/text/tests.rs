@@ -1,5 +1,6 @@
 //! Texts under random edits, whatever arrives when.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 use std::string::ToString;
@@ -191,7 +192,7 @@ fn history(seed: u64) {
                     text.insert(usize::MAX, "!");
                     Ok::<_, EditError>(())
                 });
-                assert!(matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. })));
+                assert_matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. }));
                 assert_eq!(replica.state.encode(), before);
             }
             // It forgets where removed characters were: all of them by a restart, or the oldest ones.
@@ -424,9 +425,7 @@ fn a_letter_that_moves_to_another_text_is_told_in_both() {
     let (here, ()) = mine.edit(&mut one, |notes| notes.entry(1).push("abc"));
     let (there, ()) = theirs.edit(&mut other, |notes| notes.entry(2).push("vwxyz"));
     for (state, delta) in [(&mut mine, &there), (&mut theirs, &here)] {
-        let read = |state: &Causal<OrMap<u8, Text>>| {
-            [1, 2].map(|key| state.get(&key).map(Text::to_string).unwrap_or_default())
-        };
+        let read = |state: &Causal<OrMap<u8, Text>>| [1, 2].map(|key| state.get(&key).map_or_default(Text::to_string));
         let before = read(state);
         let changes = state.merge_changes(delta);
         let told = [1u8, 2].map(|key| {

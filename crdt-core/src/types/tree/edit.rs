@@ -128,7 +128,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 
     /// Removes all nodes that this replica sees, also those in the bin.
     pub fn clear(&mut self) {
-        self.remove_nodes(self.view().map(|tree| tree.ids().collect()).unwrap_or_default());
+        self.remove_nodes(self.view().map_or_default(|tree| tree.ids().collect()));
     }
 
     /// Removes all entries of these nodes, which are listed with parents before their children.

@@ -36,7 +36,7 @@ where
     assert_eq!(try_edit(&mut state, beyond.clone()), Err(EditError::TooLarge));
     assert_eq!(state, before);
     let said = catch_unwind(AssertUnwindSafe(|| state.edit(&mut writer, |at| edit(at, beyond)))).unwrap_err();
-    let said = said.downcast_ref::<String>().map(String::as_str).unwrap_or_default();
+    let said = said.downcast_ref::<String>().map_or_default(String::as_str);
     assert_eq!(said, EditError::TooLarge.to_string());
     assert_eq!(state, before);
     assert_eq!(writer.last(), delta.own().len(), "and no dot is taken");

@@ -28,7 +28,7 @@ fn row_28_after_the_last_counter_there_is_none() {
             });
             assert_eq!(tried, Err(EditError::Exhausted));
             let said = catch_unwind(AssertUnwindSafe(|| set.edit(&mut writer, edit))).unwrap_err();
-            let said = said.downcast_ref::<String>().map(String::as_str).unwrap_or_default();
+            let said = said.downcast_ref::<String>().map_or_default(String::as_str);
             assert!(said.contains("2^48"), "{said}");
             assert_eq!((set.encode(), writer.last()), (before.clone(), last), "{add}");
             set.validate().unwrap();

@@ -225,7 +225,7 @@ fn run<V: Subject>(seed: u64) -> usize {
         }
         replicas[me].state.validate().unwrap();
         check_reads(&replicas[me].state, &known[me], seed);
-        let differ = |key| known[me].under(key).windows(2).any(|pair| pair[0].deadline != pair[1].deadline);
+        let differ = |key| known[me].under(key).array_windows().any(|[one, next]| one.deadline != next.deadline);
         mixed += usize::from((0..KEYS).any(differ));
     }
     for replica in &mut replicas {

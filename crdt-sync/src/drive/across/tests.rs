@@ -3,6 +3,7 @@
 
 mod bank;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -98,12 +99,9 @@ fn the_caller_is_told_the_truth_wherever_a_participant_dies() {
 fn a_living_coordinator_needs_no_recovery() {
     let banks = banks();
     let refused = transaction(&banks, UNCOVERED).commit(LONG).wait();
-    assert!(
-        matches!(refused, Err(AcrossError::Refused { scope, .. }) if scope == banks[2].config.scope),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(AcrossError::Refused { scope, .. }) if scope == banks[2].config.scope);
     let twice = transaction(&banks, PARTS).and(&banks[1].node, 1).commit(LONG).wait();
-    assert!(matches!(twice, Err(AcrossError::SameScope(_))), "{twice:?}");
+    assert_matches!(twice, Err(AcrossError::SameScope(_)));
     assert_eq!(gains(&banks), [0; 3]);
     assert_eq!(transaction(&banks, PARTS).commit(LONG).wait().unwrap().unfinished, []);
     assert_eq!(gains(&banks), PARTS);

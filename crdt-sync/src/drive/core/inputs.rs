@@ -118,6 +118,8 @@ impl Driver {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use crdt_core::OrSet;
 
     use super::*;
@@ -131,7 +133,7 @@ mod tests {
         node.core.durable.update(|durable| durable.failed = Some("no room".into()));
 
         let refused = node.edit(|set| set.insert("more")).wait();
-        assert!(matches!(refused, Err(NodeError::Refused(EditError::Failed))), "{refused:?}");
+        assert_matches!(refused, Err(NodeError::Refused(EditError::Failed)));
         assert!(node.read(|set| set.is_empty()));
     }
 
@@ -144,7 +146,7 @@ mod tests {
         let node = open();
         node.core.durable.update(|durable| durable.failed = Some("no room".into()));
 
-        assert!(matches!(node.import(&parcel), Err(ParcelError::StoreFailed)));
+        assert_matches!(node.import(&parcel), Err(ParcelError::StoreFailed));
         assert!(node.read(|set| set.is_empty()));
     }
 }

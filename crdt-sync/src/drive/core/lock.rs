@@ -72,10 +72,10 @@ impl Driver {
             "a closure that a node runs (of `edit`, `try_edit` or `read`) has called the same node: call it before or after"
         );
         // In a relay, a long wait first hands this thread's other async tasks to another thread.
-        #[cfg(feature = "relay")]
-        let locked = super::aside::lock(&self.machine);
-        #[cfg(not(feature = "relay"))]
-        let locked = self.machine.lock();
+        let locked = cfg_select! {
+            feature = "relay" => super::aside::lock(&self.machine),
+            _ => self.machine.lock(),
+        };
         let machine = locked.unwrap_or_else(PoisonError::into_inner);
         self.holder.store(here, Ordering::Relaxed);
         Locked { machine, holder: &self.holder }

@@ -68,7 +68,7 @@ impl<S: Schema> Doc<S> {
     pub fn take_replaced(&self, name: &str) -> Vec<Causal<S>> {
         let mut all = self.migrations();
         let known = all.iter_mut().find(|known| known.migration == Migration::named(name));
-        known.map(|known| std::mem::take(&mut known.replaced)).unwrap_or_default()
+        known.map_or_default(|known| std::mem::take(&mut known.replaced))
     }
 
     /// Says that the [missed](Self::missed) edits are dealt with, on all replicas.

@@ -21,9 +21,9 @@ use crate::model::data_type;
 const AT_ONCE: usize = 4;
 /// The pause before those that have failed are tried again. It doubles each time.
 const PAUSE: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const PAUSE_MAX: Duration = Duration::from_mins(1);
 /// After this, the next document gets its turn.
-const ATTEMPT_MAX: Duration = Duration::from_secs(600);
+const ATTEMPT_MAX: Duration = Duration::from_mins(10);
 
 /// Sends the unsent documents that are closed, a few at a time, for as long as the runtime lives. It retries failed
 /// ones with a growing pause.

@@ -141,7 +141,7 @@ impl<S: Schema> Versions<S> {
         if self.is_at_relay {
             return self.spawn(async move |doc| ask(&doc, "DELETE", &format!("/{id}"), String::new()).await.map(drop));
         }
-        self.locally(true, move |archive| archive.remove(id).then_some(()).ok_or_else(not_found))
+        self.locally(true, move |archive| archive.remove(id).ok_or_else(not_found))
     }
 
     fn spawn<T: Send + 'static, F: Future<Output = Result<T, Error>> + Send + 'static>(

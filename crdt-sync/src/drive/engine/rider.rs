@@ -65,7 +65,7 @@ impl Rider {
         buffers: Buffers,
         report: Report,
     ) -> Self {
-        ride.patience = ride.patience.clamp(Duration::from_millis(1), Duration::from_secs(3_600));
+        ride.patience = ride.patience.clamp(Duration::from_millis(1), Duration::from_hours(1));
         Self { config: hint.core.read(|replica| replica.config().clone()), hint, engine, ride, report, buffers }
     }
 

@@ -10,7 +10,7 @@ use crate::drive::net::buffers::testing::{Bounded, NO_ROOM};
 use crate::storage::MemoryStorage;
 use crate::types::{Config, ScopeId};
 
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 /// A log that gives one short message on each page.
 #[derive(Clone, Default)]

@@ -15,11 +15,11 @@ const LIMITED_LONGEST: Duration = Duration::from_secs(30);
 const GOOD_AFTER: Duration = Duration::from_secs(10);
 /// After bad frames: somebody has to mend something before it gets better.
 const STRUCK: Duration = Duration::from_secs(2);
-const STRUCK_LONGEST: Duration = Duration::from_secs(600);
+const STRUCK_LONGEST: Duration = Duration::from_mins(10);
 /// After a refused token, if the next one is new.
-const RENEWED_LONGEST: Duration = Duration::from_secs(60);
+const RENEWED_LONGEST: Duration = Duration::from_mins(1);
 /// Where the two do not fit, until one of them was changed.
-const INCOMPATIBLE: Duration = Duration::from_secs(600);
+const INCOMPATIBLE: Duration = Duration::from_mins(10);
 
 /// Doubles with each attempt that failed, up to five seconds; longer after a refusal.
 #[derive(Debug)]
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn who_does_not_fit_waits_ten_minutes_at_least() {
         let mut backoff = Backoff::new();
-        assert!((0..20).all(|_| backoff.ended(&refused(Refusal::Incompatible)) >= Duration::from_secs(600)));
+        assert!((0..20).all(|_| backoff.ended(&refused(Refusal::Incompatible)) >= Duration::from_mins(10)));
         assert!(backoff.ended(&refused(Refusal::IdInUse)) <= SHORTEST, "a fresh id may come at once");
     }
 
@@ -141,7 +141,7 @@ mod tests {
         let mut backoff = Backoff::new();
         let waits: Vec<Duration> = (0..20).map(|_| backoff.ended(&refused(Refusal::Struck))).collect();
         assert!((Duration::from_secs(1)..=Duration::from_secs(2)).contains(&waits[0]), "{waits:?}");
-        assert!(waits[19] >= Duration::from_secs(300), "{waits:?}");
+        assert!(waits[19] >= Duration::from_mins(5), "{waits:?}");
         assert!(backoff.ended(&Ok(())) <= LONGEST, "an ordinary end is no refusal");
     }
 }

@@ -90,7 +90,7 @@ pub(crate) mod testing {
     impl super::Account for Bounded {
         fn take(&self, bytes: usize) -> Result<(), &'static str> {
             let more = |used: usize| Some(used + bytes).filter(|sum| *sum <= self.max.load(SeqCst));
-            self.used.fetch_update(SeqCst, SeqCst, more).map(drop).map_err(|_| NO_ROOM)
+            self.used.try_update(SeqCst, SeqCst, more).map(drop).map_err(|_| NO_ROOM)
         }
 
         fn give_back(&self, bytes: usize) {

@@ -7,7 +7,6 @@
 //! `members_max` members, up or down, so that peers cannot make it grow without limit.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
@@ -54,17 +53,17 @@ impl Identity for Life {
 struct Dice(Draw);
 
 impl rand_core::TryRng for Dice {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+    fn try_next_u32(&mut self) -> Result<u32, !> {
         Ok((self.0.next() >> 32) as u32)
     }
 
-    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+    fn try_next_u64(&mut self) -> Result<u64, !> {
         Ok(self.0.next())
     }
 
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), !> {
         for chunk in bytes.chunks_mut(8) {
             let word = self.0.next().to_le_bytes();
             chunk.copy_from_slice(&word[..chunk.len()]);

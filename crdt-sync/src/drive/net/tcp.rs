@@ -320,10 +320,10 @@ pub(crate) async fn run<T: Throttle>(
             let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
                 // The replica counts the frames that it refuses, and closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
-                #[cfg(feature = "relay")]
-                core.keep_while_deferred(T::into_turn(permit));
-                #[cfg(not(feature = "relay"))]
-                drop(permit);
+                cfg_select! {
+                    feature = "relay" => core.keep_while_deferred(T::into_turn(permit)),
+                    _ => drop(permit),
+                }
                 core.records_from(peer)
             });
 

@@ -11,7 +11,6 @@
 //! that covers the present state, and `reach` waits until that is on disk.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::fmt;
 use std::future::poll_fn;
 use std::marker::PhantomData;
@@ -218,7 +217,7 @@ impl<S: Data> Node<S> {
     /// # Errors
     /// [`Unknown`](CommitError::Unknown) again, if the outcome is not decided within this time. If that happens while
     /// the voters are reachable, no replica remembers the outcome. Check the data instead.
-    pub fn outcome(&self, commit: Call, within: Duration) -> Later<'static, Result<bool, CommitError<Infallible>>> {
+    pub fn outcome(&self, commit: Call, within: Duration) -> Later<'static, Result<bool, CommitError<!>>> {
         self.core.outcome(commit, within)
     }
 }
@@ -249,7 +248,7 @@ impl<S: Data> Session<S> {
     ///
     /// # Errors
     /// As [`Node::outcome`].
-    pub fn outcome(&mut self, commit: Call, within: Duration) -> Later<'_, Result<bool, CommitError<Infallible>>> {
+    pub fn outcome(&mut self, commit: Call, within: Duration) -> Later<'_, Result<bool, CommitError<!>>> {
         let outcome = self.node.outcome(commit, within);
         Later::new(async move {
             let is_made = outcome.await?;
@@ -344,7 +343,7 @@ impl Shared {
         self: &Arc<Self>,
         commit: Call,
         within: Duration,
-    ) -> Later<'static, Result<bool, CommitError<Infallible>>> {
+    ) -> Later<'static, Result<bool, CommitError<!>>> {
         let core = Arc::clone(self);
         let by = self.now().steady + within;
         Later::new(async move {

@@ -48,7 +48,7 @@ impl<S: Data> Node<S> {
     ///
     /// let node = Node::<Gate>::open(MemoryStorage::new(), Config::new(ScopeId::named("gate")))?;
     /// let _expiry = node.expire_keys();
-    /// node.edit(|gate| gate.hits().entry("ada", node.now(), Duration::from_secs(60)).add(1)).wait()?;
+    /// node.edit(|gate| gate.hits().entry("ada", node.now(), Duration::from_mins(1)).add(1)).wait()?;
     /// assert_eq!(node.read(|gate| gate.hits().get("ada", node.now()).map(Counter::value)), Some(1));
     /// # Ok::<(), crdt_sync::drive::NodeError>(())
     /// ```

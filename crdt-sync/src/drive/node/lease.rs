@@ -14,7 +14,6 @@
 
 mod term;
 
-use std::convert::Infallible;
 use std::fmt;
 use std::future::poll_fn;
 use std::marker::PhantomData;
@@ -266,7 +265,7 @@ impl<F> Place<F> {
     {
         // Only the cursor of an edit leads to the leases. So run an edit that returns the holder as its error, and
         // thereby changes nothing.
-        let look = |cursor: &mut S::Cursor<'_>| Err::<Infallible, _>(self.holder::<S>(cursor));
+        let look = |cursor: &mut S::Cursor<'_>| Err::<!, _>(self.holder::<S>(cursor));
         let mut now = Steady::default();
         let looked = with_editor::<S, Erased, _, _, _, _>(look, |editor| {
             core.try_out(editor).map(|at| now = at).map(|()| None::<()>)

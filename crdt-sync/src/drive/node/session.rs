@@ -8,7 +8,6 @@
 //! is on disk.
 
 use std::cell::Cell;
-use std::convert::Infallible;
 use std::fmt;
 use std::time::Duration;
 
@@ -114,8 +113,7 @@ impl<S: Data> Session<S> {
         let by = self.node.core.now().steady + within;
         later_in_span!("edit", [], async move {
             self.arrived(by).await?;
-            let Ok(answer) =
-                self.edit_at_once(|cursor| Ok::<_, Infallible>(f(cursor))).await.map_err(WriteError::Node)?;
+            let Ok(answer) = self.edit_at_once(|cursor| Ok::<_, !>(f(cursor))).await.map_err(WriteError::Node)?;
             Ok(answer)
         })
     }

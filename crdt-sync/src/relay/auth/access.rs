@@ -161,7 +161,7 @@ impl Rules {
     pub(crate) fn may_list(&self, prefix: &str, token: &str) -> bool {
         self.servers.contain(token)
             || self.prefix_tables(Some(prefix)).any(|access| access.of(token).is_some())
-            || self.signed.as_ref().is_some_and(|signed| signed.covers(token, Some(prefix).filter(|_| self.wildcards)))
+            || self.signed.as_ref().is_some_and(|signed| signed.covers(token, self.wildcards.then_some(prefix)))
     }
 
     /// Decides about access without the hook, or says that the hook has to be asked.

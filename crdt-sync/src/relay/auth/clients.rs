@@ -379,7 +379,7 @@ impl Share {
     /// Counts a document that the relay did not have before.
     pub(crate) fn make(&self, limits: &RelayLimits) -> Result<(), CloseReason> {
         let amount = self.who.limits(limits).new_documents_per_minute;
-        let rate = Rate { amount, per: Duration::from_secs(60), burst: amount };
+        let rate = Rate { amount, per: Duration::from_mins(1), burst: amount };
         let affordable = self.with(|used, now_us| used.new_documents.spend(1, rate, now_us));
         if affordable {
             Ok(())

@@ -33,7 +33,7 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
         return Err("this is UTF-16: save it as UTF-8".to_owned());
     }
 
-    let file = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file);
+    let file = file.trim_prefix("\u{feff}".as_bytes());
     let text = String::from_utf8_lossy(file);
     let text = text.trim();
     let is_jwk = text.starts_with('{') && (text.contains("\"keys\"") || text.contains("\"kty\""));

@@ -198,7 +198,7 @@ impl Verifier<Vec<u8>> for ByRing {
     fn verify(&self, message: &[u8], signed: &Vec<u8>) -> Result<(), SignatureError> {
         if let (Algorithm::RS256, DecodingKeyKind::RsaModulusExponent { n, e }) = (self.algorithm, self.key.kind()) {
             // Some issuers put a zero before the modulus, which ring refuses.
-            let key = signature::RsaPublicKeyComponents { n: n.strip_prefix(&[0]).unwrap_or(n), e: &e[..] };
+            let key = signature::RsaPublicKeyComponents { n: n.trim_prefix(&[0]), e: &e[..] };
             return key
                 .verify(&signature::RSA_PKCS1_2048_8192_SHA256, message, signed)
                 .map_err(|_| SignatureError::new());
@@ -227,6 +227,7 @@ impl JwtVerifier for ByRing {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::time::UNIX_EPOCH;
 
     use base64::Engine as _;
@@ -314,8 +315,9 @@ gwIDAQAB
             let forged = format!("{head}.{}{}", if rest.starts_with('e') { "f" } else { "e" }, &rest[1..]);
             let others = cases.iter().filter(|(other, ..)| other != algorithm).map(|(.., token, _)| token);
             for wrong in others.chain([&forged, &String::new(), &"a.b.c".to_owned()]) {
-                assert!(
-                    matches!(checks.read(wrong, ScopeId::named("board"), None), Err(Unfit::Invalid(_))),
+                assert_matches!(
+                    checks.read(wrong, ScopeId::named("board"), None),
+                    Err(Unfit::Invalid(_)),
                     "{algorithm:?}"
                 );
             }
@@ -338,11 +340,11 @@ gwIDAQAB
         ];
 
         for claims in unfit {
-            assert!(matches!(read(claims), Err(Unfit::Invalid(_))), "{claims}");
+            assert_matches!(read(claims), Err(Unfit::Invalid(_)), "{claims}");
         }
 
         let unsigned = token("none", r#"{"exp":253402300799,"documents":"*","access":"write"}"#, |_| Vec::new());
-        assert!(matches!(checks.read(&unsigned, ScopeId::named("board"), None), Err(Unfit::Invalid(_))));
+        assert_matches!(checks.read(&unsigned, ScopeId::named("board"), None), Err(Unfit::Invalid(_)));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::drive::core::watch::Watch;
 
-const LOG_EVERY: Duration = Duration::from_secs(60);
+const LOG_EVERY: Duration = Duration::from_mins(1);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {

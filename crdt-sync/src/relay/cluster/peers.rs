@@ -43,7 +43,7 @@ pub(crate) const FOR_CATALOG: &str = "catalog";
 const MARK: &str = "crdt-relay-mark";
 
 /// Each open document has its own link to a peer, and they all fail together.
-const WARN_EVERY: Duration = Duration::from_secs(60);
+const WARN_EVERY: Duration = Duration::from_mins(1);
 
 /// The values that links must have in common to share a socket: the address, the authority, and the header about the
 /// voters' seats.

@@ -107,7 +107,7 @@ pub(crate) const GUESSABLE: &str =
 /// manual. Anybody can guess such a secret, so the relay refuses it.
 pub(crate) fn is_placeholder(secret: &str) -> bool {
     let secret = secret.trim().trim_matches(['"', '\'']);
-    let between = |open, close| secret.strip_prefix(open)?.strip_suffix(close);
+    let between = |open, close| secret.strip_circumfix(open, close);
 
     // The usual marks of templates may enclose any name.
     let is_name = |text: &str| text.len() > 2 && text.chars().all(|c| c.is_ascii_alphanumeric() || " ._-:".contains(c));

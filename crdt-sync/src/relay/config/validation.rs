@@ -59,8 +59,7 @@ pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
     }
 
     // Exactly one of `key` and `secret` must be set.
-    if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.as_os_str().is_empty() == signed.secret.is_empty())
-    {
+    if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.is_empty() == signed.secret.is_empty()) {
         return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
     }
     if let Some(mistake) = wildcard_mistake(config) {
@@ -118,7 +117,7 @@ fn seems_to_match(pattern: &str, name: &str) -> bool {
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
 
     // The name must begin with `first`, end with `last`, and have the pieces of `middle` in order between them.
-    let inner = name.strip_prefix(first).and_then(|name| name.strip_suffix(last));
+    let inner = name.strip_circumfix(first, last);
     inner.and_then(|inner| middle.split('*').try_fold(inner, |text, piece| Some(text.split_once(piece)?.1))).is_some()
 }
 

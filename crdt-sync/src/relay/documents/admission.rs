@@ -43,7 +43,7 @@ const READING_MAX: usize = 4;
 /// The most entries in each of the tables of refusals and of warnings.
 const REFUSALS_MAX: usize = 1_024;
 /// A warning about an open document lasts so long after its last cause.
-const WARNING_LASTS: Duration = Duration::from_secs(600);
+const WARNING_LASTS: Duration = Duration::from_mins(10);
 /// The warnings name so many documents for each cause.
 const NAMED_MAX: usize = 8;
 

@@ -242,8 +242,7 @@ impl Opened {
         if self.links.0 == needed {
             return;
         }
-        self.links =
-            (needed, needed.map_or_else(Vec::new, |who| self.replication.link(self.document, &self.node, who)));
+        self.links = (needed, needed.map_or_default(|who| self.replication.link(self.document, &self.node, who)));
     }
 
     /// Whether it has edits that the engine lacks.

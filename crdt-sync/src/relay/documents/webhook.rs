@@ -36,8 +36,8 @@ use crate::types::{ScopeId, StorageError};
 const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 /// Each holds a thread.
 const POSTS_MAX: usize = 16;
-const PAUSE_MAX: Duration = Duration::from_secs(600);
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
+const RETRY_AFTER_MAX: Duration = Duration::from_hours(24);
 const PAGE: usize = 256;
 /// A round keeps so many retries in memory: those that have been due longest.
 const RETRIES_MAX: usize = 4 * PAGE;
@@ -309,7 +309,7 @@ impl Deliveries {
 
     /// Sets the gauges for the backlog, and raises or clears the operator's warning about it.
     fn update_status(&self, webhook: Option<&Webhook>, warnings: &Warnings) {
-        let (throttle, backlog) = webhook.map(|webhook| (webhook.throttle(), self.backlog)).unwrap_or_default();
+        let (throttle, backlog) = webhook.map_or_default(|webhook| (webhook.throttle(), self.backlog));
         let failing = self.pauses.values().filter(|(_, pause)| !pause.is_zero()).count().min(backlog);
         gauge!("crdt_relay_webhooks_backlog").set(backlog as f64);
         gauge!("crdt_relay_webhooks_failing").set(failing as f64);

@@ -83,7 +83,7 @@ impl<'r> Caller<'r> {
 
     /// Refuses with 401 unless the caller `may`. `what` describes the token that is needed.
     async fn require(&self, may: bool, what: &str) -> Result<(), Reply> {
-        let verdict = self.apply_verdict(std::future::ready(may.then_some(()).ok_or(CloseReason::UNAUTHORIZED))).await;
+        let verdict = self.apply_verdict(std::future::ready(may.ok_or(CloseReason::UNAUTHORIZED))).await;
         verdict.map_err(|refusal| Reply::problem(401, refusal.why, format_args!("this needs a token {what}")))
     }
 

@@ -35,7 +35,7 @@ impl Current {
     /// entries does not tell an emptied document from a new one, so the caller says whether it `has_existed`.
     pub(super) fn of_data(data: Option<&Document>, has_existed: bool) -> Self {
         let mut live = DotSet::new();
-        let voters = data.map(dots_of_voters).unwrap_or_default();
+        let voters = data.map_or_default(dots_of_voters);
         if let Some(data) = data {
             data.visit(&mut |dots, _| _ = live.insert_dots(dots));
         }
@@ -141,7 +141,7 @@ fn parse_tag_list(mut text: &str) -> Option<Vec<String>> {
         if text.is_empty() {
             return Some(all).filter(|all| !all.is_empty());
         }
-        let (tag, rest) = text.strip_prefix("W/").unwrap_or(text).strip_prefix('"')?.split_once('"')?;
+        let (tag, rest) = text.trim_prefix("W/").strip_prefix('"')?.split_once('"')?;
         all.push(format!("\"{}\"", CODINGS.iter().find_map(|coding| tag.strip_suffix(coding)).unwrap_or(tag)));
         text = rest;
     }

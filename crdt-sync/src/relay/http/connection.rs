@@ -1,6 +1,5 @@
 //! A connection speaks HTTP until it asks for a WebSocket. That may be after other requests, as proxies reuse connections.
 
-use std::convert::Infallible;
 use std::future::{pending, ready};
 use std::io;
 use std::net::IpAddr;
@@ -91,7 +90,7 @@ impl Api {
                 head.expect_next();
                 crate::relay::base::metrics::record_request(start.elapsed());
             };
-            self.respond(request, permit, peer).inspect(answered).map(Ok::<_, Infallible>).boxed()
+            self.respond(request, permit, peer).inspect(answered).map(Ok::<_, !>).boxed()
         });
 
         let mut connection = http1::Builder::new()

@@ -15,7 +15,7 @@ use crate::stores::redb::RedbStorage;
 use crate::types::{ScopeId, StorageError};
 
 /// A command can't be repeated once the document is gone, so it waits for a backup to end.
-const READERS_WAIT: Duration = Duration::from_secs(600);
+const READERS_WAIT: Duration = Duration::from_mins(10);
 
 /// Makes an error name this file, unless it names one.
 pub(super) fn at<E: Into<StorageError>>(path: &Path) -> impl Fn(E) -> StorageError {

@@ -48,7 +48,7 @@ impl Repository {
 
     /// The other relays that have a lease.
     pub(crate) fn others(&self) -> Vec<Member> {
-        self.leased().and_then(|leased| leased.backend().ok()).map_or_else(Vec::new, |backend| backend.others())
+        self.leased().and_then(|leased| leased.backend().ok()).map_or_default(|backend| backend.others())
     }
 
     /// What other relays show when they forward a client to this one.

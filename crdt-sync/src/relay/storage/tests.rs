@@ -2,6 +2,7 @@
 
 mod snapshots;
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -326,18 +327,18 @@ fn a_store_that_is_in_use_newer_cut_or_gone_is_refused() {
     let folder = Folder::new();
     let refusal = || try_open(&folder.repository(), 0).map(drop).unwrap_err();
     let mut stores = three(&folder.repository());
-    assert!(matches!(refusal().fault(), StorageFault::InUse));
+    assert_matches!(refusal().fault(), StorageFault::InUse);
     stores[2].commit(&[edit(4, 50_000)]).unwrap();
     drop(stores);
     folder.sql("PRAGMA user_version = 3");
     assert!(refusal().to_string().contains("newer") && folder.config().rebuild().is_err());
     folder.sql("PRAGMA user_version = 2");
     fs::File::options().write(true).open(folder.file()).unwrap().set_len(100_000).unwrap();
-    assert!(matches!(refusal().fault(), StorageFault::Damaged(_)));
+    assert_matches!(refusal().fault(), StorageFault::Damaged(_));
     assert!(folder.config().rebuild().unwrap().unwrap().damaged.contains(&id(2)));
     open(&folder.repository(), 0);
     fs::remove_file(folder.file()).unwrap();
-    assert!(matches!(refusal().fault(), StorageFault::Missing { .. }));
+    assert_matches!(refusal().fault(), StorageFault::Missing { .. });
 }
 
 #[test]
@@ -355,9 +356,9 @@ fn each_document_hears_that_the_store_was_put_back_however_late_it_is_opened() {
     fs::write(folder.file(), old).unwrap();
     act(0);
     forget_memo(&folder.file());
-    assert!(matches!([0, 1].map(verdict), [Trust::Doubted, Trust::Copied { commits_missing: 1.. }]));
+    assert_matches!([0, 1].map(verdict), [Trust::Doubted, Trust::Copied { commits_missing: 1.. }]);
     fs::remove_file(folder.file().with_extension("sqlite.marker")).unwrap();
-    assert!(matches!(verdict(0), Trust::Copied { .. }));
+    assert_matches!(verdict(0), Trust::Copied { .. });
 }
 
 #[test]
@@ -422,7 +423,7 @@ fn a_log_of_another_copy_is_refused_and_a_damaged_one_is_reported_and_kept() {
     fs::write(image.log(), &log).unwrap();
     assert!(image.config().check_store().unwrap_err().to_string().contains("commits are missing"));
     assert!(image.config().backup(image.0.path().join("backup")).is_err());
-    assert!(matches!(trust(&open(&image.repository(), 0).1), Trust::Copied { commits_missing: 1.. }));
+    assert_matches!(trust(&open(&image.repository(), 0).1), Trust::Copied { commits_missing: 1.. });
     assert!(fs::read_dir(&image.0).unwrap().any(|file| fs::read(file.unwrap().path()).unwrap() == log));
 }
 

@@ -123,7 +123,7 @@ pub(super) fn run<S: Edited>(seed: u64, fault: Option<Fault>, reached: &mut Reac
         config.plan = plan;
         config.limits.frame_bytes_max = frame;
         config.limits.whole_bytes_max = 0;
-        config.faults = fault.map(Into::into).unwrap_or_default();
+        config.faults = fault.map_or_default(Into::into);
     };
 
     let mut world = World::<S>::new(3, configure);

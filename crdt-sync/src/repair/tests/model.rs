@@ -130,7 +130,7 @@ impl Model for Bounds {
             config.mode = self.mode;
             config.plan = Some(self.plan);
             config.limits.whole_bytes_max = 0;
-            config.faults = self.fault.map(Into::into).unwrap_or_default();
+            config.faults = self.fault.map_or_default(Into::into);
             config.limits.frame_bytes_max = self.frame_bytes_max;
         });
         vec![State { world, left: [self.edits, self.records, self.opened, self.cuts, self.losses], id: 0 }.described()]

@@ -50,7 +50,7 @@ impl Calls {
 
         // Choose the links. Voters without one are reached through a home. A peer whose release knows no questions
         // (`ASKS`) is left out. A question that is not for voters goes to each `member`: a peer that stores the data.
-        let unlinked_voters = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
+        let unlinked_voters = voters.map_or_default(|voters| cx.view.far_voters(voters));
         let is_addressee = |peer: &Peer| match (&peer.open, passed, voters) {
             (Some(open), ..) if open.features & Open::ASKS == 0 => false,
             (Some(open), Some(passed), _) => passed.to.contains(&open.replica) && peer.rank == Rank::Server,

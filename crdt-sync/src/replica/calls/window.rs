@@ -15,7 +15,7 @@ use crate::replica::view::View;
 use crate::types::{Ack, Call, EditError, Now, Outcome};
 
 /// A question that most voters have not answered in this time makes way for a new one.
-const ASKED_FOR: Duration = Duration::from_secs(60);
+const ASKED_FOR: Duration = Duration::from_mins(1);
 
 /// What is known from replicas that say nothing unless they are asked.
 #[derive(Default)]

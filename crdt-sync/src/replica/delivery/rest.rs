@@ -8,7 +8,7 @@ use crate::types::{LinkKind, Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier};
 
 /// Resting links are still compared this often, which finds damage.
-const REST: Duration = Duration::from_secs(300);
+const REST: Duration = Duration::from_mins(5);
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Rest {

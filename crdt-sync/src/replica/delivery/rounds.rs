@@ -79,7 +79,6 @@ impl Rounds {
 
     /// Takes the next repair whose commit is in this batch or an earlier one.
     pub(crate) fn take_durable(&mut self, ticket: Ticket) -> Option<(PeerId, RepairId)> {
-        self.repairing.front().filter(|(committed, ..)| *committed <= ticket)?;
-        self.repairing.pop_front().map(|(_, peer, repair)| (peer, repair))
+        self.repairing.pop_front_if(|(committed, ..)| *committed <= ticket).map(|(_, peer, repair)| (peer, repair))
     }
 }

@@ -52,7 +52,7 @@ impl<S: Model> Replica<S> {
     pub fn watch_conflicts(&mut self, shape: Option<Shape>) -> Vec<Conflict> {
         match shape {
             Some(shape) => self.watch_conflicts_with(shape, &[]),
-            None => self.conflicts.take().map(|mut conflicts| conflicts.release(Steady(u64::MAX))).unwrap_or_default(),
+            None => self.conflicts.take().map_or_default(|mut conflicts| conflicts.release(Steady(u64::MAX))),
         }
     }
 
@@ -135,7 +135,7 @@ impl<S: Model> Replica<S> {
 
         // Delayed reports that are due go first, so that all stay in order.
         let mut reports =
-            timing.filter(|_| !found.is_empty()).map(|Timing { now, .. }| conflicts.release(now)).unwrap_or_default();
+            timing.filter(|_| !found.is_empty()).map_or_default(|Timing { now, .. }| conflicts.release(now));
         for conflict in found {
             // Only a conflict about a whole value can be delayed. `hold` returns the report that is due now, if any.
             reports.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {

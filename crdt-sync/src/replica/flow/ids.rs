@@ -221,10 +221,10 @@ impl<S: Model> Replica<S> {
 
         // Retire the temporary ids that have made edits. In a group of servers, retire all of them, as distant members
         // wait even for an id that never wrote.
-        #[cfg(feature = "drive")]
-        let is_in_group = self.group.has_links();
-        #[cfg(not(feature = "drive"))]
-        let is_in_group = false;
+        let is_in_group = cfg_select! {
+            feature = "drive" => self.group.has_links(),
+            _ => false,
+        };
         for id in former.since {
             if is_in_group || self.journal.received().last(id) > 0 {
                 self.write_retirement(id, now);

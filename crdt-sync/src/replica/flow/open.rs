@@ -146,7 +146,7 @@ impl<S: Model> Replica<S> {
 
         // Each part is built from those before it.
         let mut roster =
-            meta.map(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady)).unwrap_or_default();
+            meta.map_or_default(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady));
         roster.note_met(identity.past().peers());
         let journal = Journal::open(loaded, stored, &config, identity.writer().last(), marker, now);
         let links = Links::new(store_seed);

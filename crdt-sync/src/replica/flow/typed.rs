@@ -1,6 +1,5 @@
 //! The calls that name the type of the data. Each forwards to a body that works with any model.
 
-use core::convert::Infallible;
 use std::borrow::Cow;
 
 use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore};
@@ -28,7 +27,7 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// See [`EditError`]. The data has not changed. It does not change either if the closure panics.
     pub fn edit<R>(&mut self, now: Now, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Result<(R, Ticket), EditError> {
-        let Ok(edited) = self.try_edit(now, |cursor| Ok::<_, Infallible>(f(cursor)))?;
+        let Ok(edited) = self.try_edit(now, |cursor| Ok::<_, !>(f(cursor)))?;
         Ok(edited)
     }
 
@@ -54,7 +53,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
         f: impl FnOnce(&mut S::Cursor<'_>) -> R,
     ) -> Result<(R, Vec<Change>, Ticket), EditError> {
-        let Ok(edited) = self.try_edit_changes(now, |cursor| Ok::<_, Infallible>(f(cursor)))?;
+        let Ok(edited) = self.try_edit_changes(now, |cursor| Ok::<_, !>(f(cursor)))?;
         Ok(edited)
     }
 

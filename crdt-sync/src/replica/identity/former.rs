@@ -188,7 +188,7 @@ impl Identity {
         let others = config.voters.iter().flat_map(|voters| voters.ids()).filter(|voter| **voter != id);
         let witnesses = others.copied().collect();
         // Any other former id is from before it was made a voter, and nobody misses it.
-        let since = self.former.take().map(|former| former.since).unwrap_or_default();
+        let since = self.former.take().map_or_default(|former| former.since);
         self.former = Some(FormerId { replica: id, last: 0, witnesses, since, met: Vec::new() });
         true
     }

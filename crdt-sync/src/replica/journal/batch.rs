@@ -246,11 +246,9 @@ impl<S: Model> Journal<S> {
             return false;
         }
         self.disk.durable = ticket;
-        while self.disk.on_the_way.front().is_some_and(|(on_the_way, _)| *on_the_way <= ticket) {
-            if let Some((_, received)) = self.disk.on_the_way.pop_front() {
-                self.disk.received.union_with(&received);
-                each(&received);
-            }
+        while let Some((_, received)) = self.disk.on_the_way.pop_front_if(|(on_the_way, _)| *on_the_way <= ticket) {
+            self.disk.received.union_with(&received);
+            each(&received);
         }
         true
     }

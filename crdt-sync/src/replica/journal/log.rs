@@ -212,8 +212,7 @@ impl<S: Model> Log<S> {
     /// Forgets the oldest records, as long as they lie within these dots. Says which.
     pub(crate) fn forget_oldest(&mut self, dots: &DotSet) -> Vec<Own> {
         let mut dropped = Vec::new();
-        while let Some(oldest) = self.order.front().copied().filter(|oldest| oldest.is_within(dots)) {
-            self.order.pop_front();
+        while let Some(oldest) = self.order.pop_front_if(|oldest| oldest.is_within(dots)) {
             self.drop_item(oldest, &mut dropped);
             self.dots.subtract(&oldest.to_dot_set());
         }

@@ -210,10 +210,10 @@ impl Peer {
     /// near.
     #[inline]
     pub(crate) fn is_near(&self) -> bool {
-        #[cfg(feature = "drive")]
-        return self.lane == Lane::Near;
-        #[cfg(not(feature = "drive"))]
-        true
+        cfg_select! {
+            feature = "drive" => self.lane == Lane::Near,
+            _ => true,
+        }
     }
 
     /// Returns whether new edits of this writer come by this link: it is near, or a direct link to that writer.

@@ -44,7 +44,7 @@ const PATIENCE: Duration = Duration::from_millis(500);
 /// A record whose time is over is proposed again after this.
 const LATER: Duration = Duration::from_secs(5);
 /// A proposal of somebody else waits no longer than this.
-const WITHIN_MAX: Duration = Duration::from_secs(60);
+const WITHIN_MAX: Duration = Duration::from_mins(1);
 
 /// A record that somebody wants in a slot.
 struct Proposal<S: Model> {
@@ -304,7 +304,7 @@ impl<S: Model> Order<S> {
             told_fate: None,
             forgotten_by: Vec::new(),
             #[cfg(feature = "drive")]
-            past: cx.view.voting.sequencer().map(|_| cx.view.received.clone()).unwrap_or_default(),
+            past: cx.view.voting.sequencer().map_or_default(|_| cx.view.received.clone()),
         });
     }
 

@@ -190,7 +190,7 @@ impl<S: Model> Rescue<S> {
         let id = named.replica();
 
         // An opening that went on after the copy, or a differing entry, proves that another run has made a dot.
-        let differing = shown.entries.map(|entries| state.equivocations(entries)).unwrap_or_default();
+        let differing = shown.entries.map_or_default(|entries| state.equivocations(entries));
         let made = lost_of(id).filter_map(|heard| self.openings.went_on_at(*heard));
         let made = made.chain(differing.into_iter().filter(|dot| reissuable.contains(*dot)));
         let is_of_id = |dot: &Dot| dot.replica() == id;

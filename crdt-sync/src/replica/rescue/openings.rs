@@ -126,8 +126,7 @@ impl Openings {
         // The store keeps other lists among its openings, in rows with the nonce `NO_OPENING`.
         let without_markers =
             |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
-        let (own, heard) =
-            meta.map(|meta| (without_markers(&meta.openings), without_markers(&meta.heard))).unwrap_or_default();
+        let (own, heard) = meta.map_or_default(|meta| (without_markers(&meta.openings), without_markers(&meta.heard)));
         let heard = Heard(heard);
         let saves = Allowance::new(Steady(0));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };

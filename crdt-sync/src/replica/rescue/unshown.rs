@@ -45,7 +45,7 @@ impl Unshown {
     /// Loads the state for a replica that goes on with this writer. `meta` is that of its store, if that tells what was
     /// shown.
     pub(super) fn open(meta: Option<&Meta>, writer: &Writer) -> Self {
-        let mut firsts = meta.map(|meta| meta.unshown.clone()).unwrap_or_default();
+        let mut firsts = meta.map_or_default(|meta| meta.unshown.clone());
         let is_resumed = meta.is_some_and(|meta| meta.replica == writer.id());
         let next = Dot::new(writer.id(), writer.last() + 1).filter(|_| is_resumed);
         let probes = firsts.iter().chain(next).collect();
@@ -60,7 +60,9 @@ impl Unshown {
 
     /// Notes that nobody was shown this dot, which may not be made yet.
     pub(super) fn add(&mut self, first: Dot) {
-        self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
+        if self.firsts.last(first.replica()) == 0 {
+            self.firsts.insert(first);
+        }
     }
 
     /// Notes that a peer has all edits before these, which are the first ones of their openings.

@@ -1,5 +1,7 @@
 //! Histories written by hand, the same verdicts as another checker's, and how long it takes.
 
+use core::assert_matches;
+
 use super::{History, Object, Unexplained};
 use crate::sim::Chance;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialConsistencyTester, SequentialSpec};
@@ -81,7 +83,7 @@ fn a_read_that_misses_a_finished_write_is_sequential_and_not_linearizable() {
         (history.linearizable(&Register(0)).ok(), history.sequential(&Register(0)).ok())
     };
     assert_eq!(verdicts(2).0, Some(vec![0, 1, 2, 3]));
-    assert!(matches!(verdicts(1), (None, Some(_))));
+    assert_matches!(verdicts(1), (None, Some(_)));
 }
 
 const LINEARIZABLE: [&str; 17] = [
@@ -275,5 +277,5 @@ fn two_thousand_calls_of_ten_clients_are_decided() {
     let last = history.begin(0, 1 << 40, Ask::Read);
     history.end(last, 1 << 41, 99);
     let refused = history.linearizable(&Register::default());
-    assert!(matches!(refused, Err(Unexplained::Impossible(_))), "{refused:?}");
+    assert_matches!(refused, Err(Unexplained::Impossible(_)));
 }

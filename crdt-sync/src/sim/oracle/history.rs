@@ -104,7 +104,7 @@ impl<S: Enrolled> Oracle<S> {
             return Ok(());
         }
         let told = self.commits.told.check();
-        self.blind.holds(Check::OneHistory, told.is_ok(), || told.err().map_or_else(String::new, |no| no.to_string()))
+        self.blind.holds(Check::OneHistory, told.is_ok(), || told.err().map_or_default(|no| no.to_string()))
     }
 }
 

@@ -392,7 +392,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             };
             let Some(visit) = self.clients[number].visit.take_if(is_due) else { continue };
             let Stage::Telling { token, news, .. } = visit.stage else { continue };
-            let before = self.clients[number].token.as_ref().map(Token::dots).unwrap_or_default();
+            let before = self.clients[number].token.as_ref().map_or_default(Token::dots);
             self.oracle.handed_out(node, &token, &before)?;
             self.clients[number].token = Some(token);
 

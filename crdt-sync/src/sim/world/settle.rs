@@ -65,7 +65,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// then that one has something to do, though all have received the same.
     fn agree_on_retirements(&self) -> bool {
         let replicas: Vec<_> = self.nodes.iter().filter_map(|node| node.replica.as_ref()).collect();
-        replicas.windows(2).all(|pair| matches!(pair, [a, b] if a.retired().eq(b.retired())))
+        replicas.array_windows().all(|[one, next]| one.retired().eq(next.retired()))
     }
 
     /// Ends all faults, and waits until all replicas are equal: in what they received, in their bytes, in what is read;
@@ -101,7 +101,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.look_closely()?;
         self.oracle.check_history()?;
 
-        let first = self.nodes[0].replica.as_ref().map(|replica| replica.data::<S>().encode()).unwrap_or_default();
+        let first = self.nodes[0].replica.as_ref().map_or_default(|replica| replica.data::<S>().encode());
         for number in 0..self.nodes.len() {
             let Some(replica) = &self.nodes[number].replica else { continue };
             if self.tally.rescues > 0 {

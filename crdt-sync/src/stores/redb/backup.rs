@@ -6,13 +6,13 @@ use std::{fs, io};
 use redb::{ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
 
 use super::RedbStorage;
-use super::fault::in_store;
+use super::fault::{Failure, in_store};
 use super::look::{load, table};
 use super::tables::{FEED, LOG, LOG_INDEX, RECEIVED, RETIRED, ROWS, SEEN, SMALL, STAGED, SUM};
 use crate::storage::Snapshot;
 use crate::stores::files::{Unnamed, remove_if_there};
 use crate::stores::restore_marker::Marker;
-use crate::types::{StorageError, StorageFault};
+use crate::types::StorageError;
 
 impl RedbStorage {
     /// Writes a consistent copy of the store to a new file. Blocks until the copy is on disk. While a node uses the
@@ -90,7 +90,7 @@ impl Moment {
     }
 
     /// Copies all tables into a new file, verifies it, and only then gives it the name `to`.
-    fn copy(&self, to: &Path) -> Result<(), StorageFault> {
+    fn copy(&self, to: &Path) -> Result<(), Failure> {
         let new = Unnamed::beside(to);
         let copy = super::builder().create(new.path())?;
         let write = copy.begin_write()?;
@@ -118,7 +118,7 @@ fn copy_table<K: redb::Key + 'static, V: redb::Value + 'static>(
     read: &ReadTransaction,
     write: &WriteTransaction,
     name: TableDefinition<'_, K, V>,
-) -> Result<(), StorageFault> {
+) -> Result<(), Failure> {
     let Some(from) = table(read, name)? else { return Ok(()) };
     let mut to = write.open_table(name)?;
     for row in from.iter()? {

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use crdt_core::{Dot, OrSet, ReplicaId};
-use redb::{Database, StorageBackend};
+use redb::{BackendError, Database, StorageBackend};
 
 use super::fault::in_store;
 use super::{RedbStorage, checking};
@@ -155,23 +155,23 @@ impl Disk {
 }
 
 impl StorageBackend for Disk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.image().current.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let image = self.image();
         let at = offset as usize;
-        let found = image.current.get(at..at + out.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
+        let found = image.current.get(at..at + out.len()).ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
         out.copy_from_slice(found);
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.image().change(Change::Length(len as usize))
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        Ok(self.image().change(Change::Length(len as usize))?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut image = self.image();
         image.step()?;
         image.flushed = image.current.clone();
@@ -179,8 +179,8 @@ impl StorageBackend for Disk {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.image().change(Change::Write(offset as usize, data.to_vec()))
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.image().change(Change::Write(offset as usize, data.to_vec()))?)
     }
 }
 

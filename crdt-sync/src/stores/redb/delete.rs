@@ -3,27 +3,21 @@
 use std::path::Path;
 use std::{fs, io};
 
-use redb::{DatabaseError, ReadOnlyDatabase};
-
 use super::RedbStorage;
-use super::fault::in_store;
+use super::fault::{hold, in_store};
 use crate::stores::files::sync_folder_of;
 use crate::stores::restore_marker::{Marker, Memo};
-use crate::types::{StorageError, StorageFault};
+use crate::types::StorageError;
 
 impl RedbStorage {
     /// Deletes a store, damaged or not, and its marker file.
     ///
     /// # Errors
-    /// If there is no such file, if the store is open ([`StorageFault::InUse`]), or if the file can't be deleted.
+    /// If there is no such file, if the store is open ([`InUse`](crate::types::StorageFault::InUse)), or if the file can't be deleted.
     pub fn delete(path: impl AsRef<Path>) -> Result<(), StorageError> {
         let path = path.as_ref();
         in_store(path, || {
-            // While this is held, nobody else opens the store.
-            let held = match ReadOnlyDatabase::open(path) {
-                Err(DatabaseError::DatabaseAlreadyOpen) => return Err(StorageFault::InUse),
-                held => held,
-            };
+            let held = hold(path)?;
             if let Some(memo) = Memo::of(path) {
                 memo.forget();
             }

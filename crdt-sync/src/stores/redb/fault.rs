@@ -4,7 +4,7 @@ use std::io::{Error, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-use redb::{CommitError, DatabaseError, TableError, TransactionError};
+use redb::{CommitError, DatabaseError, ReadOnlyDatabase, TableError, TransactionError};
 
 use super::format::of_newer_database;
 use crate::stores::restore_marker::Marker;
@@ -12,13 +12,13 @@ use crate::types::{StorageError, StorageFault};
 
 /// Does something with the store in this file. Errors name the file; damaged pages may make redb panic, and that is an
 /// error of the store like any other: whoever opened it goes on.
-pub(super) fn in_store<R>(path: &Path, f: impl FnOnce() -> Result<R, StorageFault>) -> Result<R, StorageError> {
+pub(super) fn in_store<R>(path: &Path, f: impl FnOnce() -> Result<R, Failure>) -> Result<R, StorageError> {
     let outcome = catch_unwind(AssertUnwindSafe(f)).unwrap_or_else(|panic| {
         let words = panic.downcast_ref::<String>().map(String::as_str);
         let words = words.or_else(|| panic.downcast_ref::<&str>().copied());
-        Err(StorageFault::Damaged(words.unwrap_or("its pages contradict each other").to_owned()))
+        Err(StorageFault::Damaged(words.unwrap_or("its pages contradict each other").to_owned()).into())
     });
-    outcome.map_err(|fault| StorageError::from(advised(recognised(fault, path))).at(path))
+    outcome.map_err(|Failure(fault)| StorageError::from(advised(recognised(fault, path))).at(path))
 }
 
 /// What redb can't read may be of a newer version. Otherwise, a file that does not begin like a database is another file,
@@ -50,75 +50,88 @@ fn advised(fault: StorageFault) -> StorageFault {
     }
 }
 
-impl From<DatabaseError> for StorageFault {
+/// Opens a store for reading, so that nobody writes to it while the result is held. A store that is not in use but cannot
+/// be opened, such as a damaged one, gives `None`.
+pub(super) fn hold(path: &Path) -> Result<Option<ReadOnlyDatabase>, Failure> {
+    match ReadOnlyDatabase::open(path).map_err(Failure::from) {
+        Err(in_use @ Failure(StorageFault::InUse)) => Err(in_use),
+        opened => Ok(opened.ok()),
+    }
+}
+
+/// A fault that the errors of redb convert to. The type is private, so that our API names no version of redb.
+#[derive(Debug)]
+pub(crate) struct Failure(pub(super) StorageFault);
+
+impl From<Failure> for StorageFault {
+    fn from(failure: Failure) -> Self {
+        failure.0
+    }
+}
+
+impl From<StorageFault> for Failure {
+    fn from(fault: StorageFault) -> Self {
+        Self(fault)
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self(error.into())
+    }
+}
+
+impl From<DatabaseError> for Failure {
     fn from(error: DatabaseError) -> Self {
-        match error {
-            DatabaseError::DatabaseAlreadyOpen => Self::InUse,
-            DatabaseError::Storage(error) => error.into(),
+        Self(match error {
+            // A process with another version of redb may lock the file in another way.
+            DatabaseError::DatabaseAlreadyOpen | DatabaseError::LockProtocolMismatch => StorageFault::InUse,
+            DatabaseError::Storage(error) => return error.into(),
             // No store was ever written in these formats, so this is like a wrong first byte.
-            DatabaseError::UpgradeRequired(..3) => Self::Io(Error::new(ErrorKind::InvalidData, error)),
-            DatabaseError::UpgradeRequired(_) => Self::Foreign(error.to_string()),
-            other => Self::Damaged(other.to_string()),
-        }
+            DatabaseError::UpgradeRequired(..3) => StorageFault::Io(Error::new(ErrorKind::InvalidData, error)),
+            DatabaseError::UpgradeRequired(_) => StorageFault::Foreign(error.to_string()),
+            other => StorageFault::Damaged(other.to_string()),
+        })
     }
 }
 
-impl From<redb::StorageError> for StorageFault {
+impl From<redb::StorageError> for Failure {
     fn from(error: redb::StorageError) -> Self {
-        match error {
+        Self(match error {
             redb::StorageError::Io(error) if error.kind() == ErrorKind::UnexpectedEof => {
-                Self::Damaged("the file ends too soon".to_owned())
+                StorageFault::Damaged("the file ends too soon".to_owned())
             }
-            redb::StorageError::Io(error) => Self::Io(error),
-            redb::StorageError::PreviousIo => Self::Poisoned,
-            other => Self::Damaged(other.to_string()),
-        }
+            redb::StorageError::Io(error) => StorageFault::Io(error),
+            redb::StorageError::Backend(_) | redb::StorageError::Unsupported => StorageFault::Io(Error::other(error)),
+            redb::StorageError::PreviousIo => StorageFault::Poisoned,
+            other => StorageFault::Damaged(other.to_string()),
+        })
     }
 }
 
-impl From<TableError> for StorageFault {
-    fn from(error: TableError) -> Self {
-        match error {
-            TableError::Storage(error) => error.into(),
-            other => Self::Damaged(other.to_string()),
-        }
-    }
-}
-
-impl From<TransactionError> for StorageFault {
-    fn from(error: TransactionError) -> Self {
-        match error {
-            TransactionError::Storage(error) => error.into(),
-            other => Self::Damaged(other.to_string()),
-        }
-    }
-}
-
-impl From<CommitError> for StorageFault {
-    fn from(error: CommitError) -> Self {
-        match error {
-            CommitError::Storage(error) => error.into(),
-            other => Self::Damaged(other.to_string()),
-        }
-    }
-}
-
-// Stores written for release `b7c24c6` use these conversions.
-macro_rules! from_redb {
-    ($($error:ident),+) => { $(
-        impl From<::redb::$error> for StorageError {
-            fn from(error: ::redb::$error) -> Self {
-                Self::of(error.into())
+macro_rules! from_wrappers_of_storage_errors {
+    ($($wrapper:ident),+) => { $(
+        impl From<$wrapper> for Failure {
+            fn from(error: $wrapper) -> Self {
+                match error {
+                    $wrapper::Storage(error) => error.into(),
+                    other => Self(StorageFault::Damaged(other.to_string())),
+                }
             }
         }
     )+ };
 }
 
-from_redb!(CommitError, DatabaseError, StorageError, TableError, TransactionError);
+from_wrappers_of_storage_errors!(CommitError, TableError, TransactionError);
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lock_of_another_version_of_redb_is_no_damage() {
+        std::assert_matches!(Failure::from(DatabaseError::LockProtocolMismatch), Failure(StorageFault::InUse));
+    }
 
     #[test]
     fn a_panic_of_the_database_is_an_error_that_names_the_file_and_the_way_back() {

@@ -4,8 +4,9 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use redb::ReadTransaction;
+use redb::{ReadTransaction, ReadableTable as _};
 
+use super::fault::Failure;
 use super::look::table;
 use super::tables::{FORMAT, FORMAT_VERSION, SMALL};
 use crate::types::StorageFault;
@@ -21,8 +22,8 @@ pub(super) enum Format {
 
 impl Format {
     /// The format of a store; none if it was never committed.
-    pub(super) fn of(read: &ReadTransaction) -> Result<Option<Self>, StorageFault> {
-        let foreign = || StorageFault::Foreign("it names no format that a release has written".to_owned());
+    pub(super) fn of(read: &ReadTransaction) -> Result<Option<Self>, Failure> {
+        let foreign = || Failure(StorageFault::Foreign("it names no format that a release has written".to_owned()));
         let Some(small) = table(read, SMALL)? else {
             return if read.list_tables()?.next().is_none() { Ok(None) } else { Err(foreign()) };
         };
@@ -31,7 +32,7 @@ impl Format {
             _ if name.value() == FORMAT_VERSION => Ok(Some(Self::Current)),
             Some(2) => Ok(Some(Self::Unsealed)),
             Some(newer) if Some(newer) > number(FORMAT_VERSION) => {
-                Err(StorageFault::newer(format_args!("store format {newer}")))
+                Err(StorageFault::newer(format_args!("store format {newer}")).into())
             }
             _ => Err(foreign()),
         }

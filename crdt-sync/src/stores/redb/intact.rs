@@ -12,6 +12,7 @@ use crdt_core::{Causal, Dot, DotSet, DotStore, Merge as _};
 use redb::{ConcurrencyMode, ReadTransaction, ReadableDatabase as _, ReadableTable as _, TableDefinition, Value};
 
 use super::RedbStorage;
+use super::fault::Failure;
 use super::format::Format;
 use super::key::{Key, dot};
 use super::look::{log_entry, log_record, table};
@@ -36,7 +37,7 @@ pub(super) struct Intact {
 
 impl Intact {
     /// Reads all that is intact in the file at `path`. Fails if it is not a store, or a newer version wrote it.
-    pub(super) fn of(path: &Path) -> Result<Self, StorageFault> {
+    pub(super) fn of(path: &Path) -> Result<Self, Failure> {
         // Damaged pages may lead in a circle, so a scan ends after as many rows as the file could hold.
         let rows_max = fs::metadata(path)?.len() / ROW_BYTES_MIN;
         let is_current = unchecked(path, Format::of) == Some(Some(Format::Current));
@@ -52,7 +53,7 @@ impl Intact {
                 }
                 Err(error) => {
                     if let StorageFault::Foreign(what) = error.fault() {
-                        return Err(StorageFault::Foreign(what.clone()));
+                        return Err(StorageFault::Foreign(what.clone()).into());
                     }
                 }
             }
@@ -133,8 +134,8 @@ fn is_other_type(error: &crdt_core::DecodeError) -> bool {
 
 /// Runs `f` on the file without checking its pages. Anything may come out of them, and redb may panic over it, so an
 /// error or a panic gives `None`.
-fn unchecked<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, StorageFault>) -> Option<R> {
-    let read = || -> Result<R, StorageFault> {
+fn unchecked<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, Failure>) -> Option<R> {
+    let read = || -> Result<R, Failure> {
         // A reader of this kind does not care which pages are free.
         let database = super::builder().set_concurrency_mode(ConcurrencyMode::SingleWriter).open_read_only(path)?;
         f(&database.begin_read()?)
@@ -142,9 +143,9 @@ fn unchecked<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, Stora
     catch_unwind(AssertUnwindSafe(read)).ok()?.ok()
 }
 
-fn meta(read: &ReadTransaction) -> Result<Option<Meta>, StorageFault> {
-    let bytes = table(read, SMALL)?.map(|small| small.get(META)).transpose()?.flatten();
-    bytes.map(|bytes| Meta::decode(bytes.value())).transpose()
+fn meta(read: &ReadTransaction) -> Result<Option<Meta>, Failure> {
+    let Some(small) = table(read, SMALL)? else { return Ok(None) };
+    Ok(small.get(META)?.map(|bytes| Meta::decode(bytes.value())).transpose()?)
 }
 
 /// Reads a table from each end up to where nothing more can be read. A row that `take` refuses is left out.
@@ -152,7 +153,7 @@ fn from_both_ends<V: Value + 'static>(
     path: &Path,
     name: TableDefinition<'_, &'static Key, V>,
     rows_max: u64,
-    mut take: impl FnMut(&ReadTransaction, &Key, V::SelfType<'_>) -> Result<(), StorageFault>,
+    mut take: impl FnMut(&ReadTransaction, &Key, V::SelfType<'_>) -> Result<(), Failure>,
 ) {
     for backwards in [false, true] {
         unchecked(path, |read| {

@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crdt_core::{Canonical as _, DotSet, ReplicaId};
 use redb::{
-    DatabaseError, Key as RedbKey, ReadOnlyDatabase, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable,
-    TableDefinition, TableError, TableHandle, Value,
+    DatabaseError, Key as RedbKey, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition,
+    TableError, TableHandle, Value,
 };
 
-use super::fault::in_store;
+use super::fault::{Failure, hold, in_store};
 use super::format::Format;
 use super::key::{Key, dot, parse};
 use super::seal::unseal;
@@ -50,12 +50,7 @@ impl RedbStorage {
     pub fn check(path: impl AsRef<Path>) -> Result<(), StorageError> {
         let path = path.as_ref();
         in_store(path, || {
-            // While it is held open nobody writes to what is copied.
-            let held = ReadOnlyDatabase::open(path);
-            if let Err(DatabaseError::DatabaseAlreadyOpen) = held {
-                return Err(StorageFault::InUse);
-            }
-
+            let _held = hold(path)?;
             let copy = temporary_copy(path)?;
             let database = checking().open(copy.path())?;
             let read = database.begin_read()?;
@@ -66,13 +61,13 @@ impl RedbStorage {
 
             match loaded.commits_missing {
                 0 => Ok(()),
-                missing => Err(StorageFault::Damaged(format!("its newest {missing} commits are missing"))),
+                missing => Err(StorageFault::Damaged(format!("its newest {missing} commits are missing")).into()),
             }
         })
     }
 }
 
-fn read_only<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
+fn read_only<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, Failure>) -> Result<R, Failure> {
     let database = match super::builder().open_read_only(path) {
         Err(DatabaseError::RepairAborted) => return read_checked(path, f),
         database => database?,
@@ -83,13 +78,13 @@ fn read_only<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFa
         return read_checked(path, f);
     }
     match f(&read) {
-        Err(StorageFault::Foreign(_)) => read_checked(path, f),
+        Err(Failure(StorageFault::Foreign(_))) => read_checked(path, f),
         outcome => outcome,
     }
 }
 
 /// Reads a temporary copy, all of whose pages fit their checksums.
-fn read_checked<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
+fn read_checked<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, Failure>) -> Result<R, Failure> {
     let copy = temporary_copy(path)?;
     let database = checking().open(copy.path())?;
     f(&database.begin_read()?)
@@ -102,35 +97,35 @@ fn temporary_copy(path: &Path) -> io::Result<Unnamed> {
     std::fs::copy(path, copy.path())?;
     // A backup is often kept read-only, and checking writes.
     let mut rights = std::fs::metadata(copy.path())?.permissions();
-    #[cfg(unix)]
-    std::os::unix::fs::PermissionsExt::set_mode(&mut rights, 0o600);
-    #[cfg(not(unix))]
-    rights.set_readonly(false);
+    cfg_select! {
+        unix => std::os::unix::fs::PermissionsExt::set_mode(&mut rights, 0o600),
+        _ => rights.set_readonly(false),
+    }
     std::fs::set_permissions(copy.path(), rights)?;
     Ok(copy)
 }
 
 /// How often a store was committed; none if it never was. Checks the format.
-pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, StorageFault> {
+pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, Failure> {
     let (Some(_), Some(small)) = (Format::of(read)?, table(read, SMALL)?) else { return Ok(None) };
     let commits = small.get(COMMITS)?;
     let commits = commits.and_then(|bytes| bytes.value().try_into().ok()).map(u64::from_le_bytes);
-    commits.map(Some).ok_or_else(|| StorageFault::Damaged("the count of commits is missing".to_owned()))
+    commits.map(Some).ok_or_else(|| StorageFault::Damaged("the count of commits is missing".to_owned()).into())
 }
 
 /// Loads all of a store but the bytes of its log, and verifies its sum. The result also says, by the `marker`, whether
 /// the store may be an older copy. A store that was never committed loads as empty.
-pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, StorageFault> {
+pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, Failure> {
     let Some((format, commits)) = Format::of(read)?.zip(commits(read)?) else {
         return Ok(Loaded { is_newest: true, ..Loaded::default() });
     };
 
     let (mut loaded, sum) = content(read, ROWS, format)?;
-    let stored_sum = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
+    let stored_sum = table(read, SUM)?.map(|table| table.get_owned(())).transpose()?.flatten();
     match stored_sum {
         Some(stored_sum) => sum.check(Sum::from_row(stored_sum.value()))?,
         None if format == Format::Unsealed => {}
-        None => return Err(StorageFault::Damaged("the sum over its rows is missing".to_owned())),
+        None => return Err(StorageFault::Damaged("the sum over its rows is missing".to_owned()).into()),
     }
 
     // The replica compares `loaded.marker` with the number in the store. It is `None` if the marker file is missing or
@@ -148,7 +143,7 @@ pub(super) fn content(
     read: &ReadTransaction,
     rows: TableDefinition<'_, &'static Key, &'static [u8]>,
     format: Format,
-) -> Result<(Loaded, Sum), StorageFault> {
+) -> Result<(Loaded, Sum), Failure> {
     let mut sum = Sum::default();
     let mut loaded = Loaded::default();
     each_as(read, rows, ROWS.name(), &mut sum, |at, row| {
@@ -159,8 +154,8 @@ pub(super) fn content(
         Ok(())
     })?;
 
-    each(read, SEEN, &mut sum, |at, last| runs::read(at, last, &mut loaded.seen))?;
-    each(read, RECEIVED, &mut sum, |at, last| runs::read(at, last, &mut loaded.received))?;
+    each(read, SEEN, &mut sum, |at, last| Ok(runs::read(at, last, &mut loaded.seen)?))?;
+    each(read, RECEIVED, &mut sum, |at, last| Ok(runs::read(at, last, &mut loaded.received)?))?;
     each(read, LOG_INDEX, &mut sum, |at, entry| {
         loaded.log.push(log_entry(*at, entry)?);
         Ok(())
@@ -199,7 +194,7 @@ fn frontier(bytes: &[u8]) -> Result<DotSet, StorageFault> {
 pub(super) fn table<K: RedbKey + 'static, V: Value + 'static>(
     read: &ReadTransaction,
     name: TableDefinition<'_, K, V>,
-) -> Result<Option<ReadOnlyTable<K, V>>, StorageFault> {
+) -> Result<Option<ReadOnlyTable<K, V>>, Failure> {
     match read.open_table(name) {
         Ok(table) => Ok(Some(table)),
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
@@ -212,8 +207,8 @@ fn each<K: RedbKey + 'static, V: Value + 'static>(
     read: &ReadTransaction,
     name: TableDefinition<'_, K, V>,
     sum: &mut Sum,
-    take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), StorageFault>,
-) -> Result<(), StorageFault> {
+    take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), Failure>,
+) -> Result<(), Failure> {
     each_as(read, name, name.name(), sum, take)
 }
 
@@ -224,8 +219,8 @@ fn each_as<K: RedbKey + 'static, V: Value + 'static>(
     name: TableDefinition<'_, K, V>,
     summed_as: &str,
     sum: &mut Sum,
-    mut take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), StorageFault>,
-) -> Result<(), StorageFault> {
+    mut take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), Failure>,
+) -> Result<(), Failure> {
     let Some(table) = table(read, name)? else { return Ok(()) };
     let seed = sum::seed_of(summed_as);
     for row in table.iter()? {
@@ -251,11 +246,11 @@ pub(super) fn log_entry(at: Key, (last, logged_ms, len, hash): (u64, u64, u64, u
 pub(super) fn log_record(
     log: &impl ReadableTable<&'static Key, &'static [u8]>,
     entry: LogEntry,
-) -> Result<LogRecord, StorageFault> {
+) -> Result<LogRecord, Failure> {
     let LogEntry { own, logged_ms, .. } = entry;
     let damaged =
         |what| StorageFault::Damaged(format!("the log's record of {} from {} on {what}", own.replica, own.first));
     let found = log.get(&super::key::key(own.replica, own.first))?.ok_or_else(|| damaged("is missing"))?;
     let record = LogRecord { own, logged_ms, bytes: found.value().to_vec() };
-    if record.entry() == entry { Ok(record) } else { Err(damaged("was changed")) }
+    if record.entry() == entry { Ok(record) } else { Err(damaged("was changed").into()) }
 }

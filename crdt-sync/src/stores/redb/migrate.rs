@@ -15,6 +15,7 @@ mod tests;
 
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
+use super::fault::Failure;
 use super::format::Format;
 use super::key::Key;
 use super::look::content;
@@ -27,7 +28,7 @@ const COPY: TableDefinition<'_, &Key, &[u8]> = TableDefinition::new("sealed rows
 
 /// Migrates a store that needs it. Its pages must have been checked, or damage would get a seal. The count of commits
 /// stays, so the marker fits before and after.
-pub(super) fn migrate(database: &Database, commits: u64) -> Result<(), StorageFault> {
+pub(super) fn migrate(database: &Database, commits: u64) -> Result<(), Failure> {
     if Format::of(&database.begin_read()?)? != Some(Format::Unsealed) {
         return Ok(());
     }
@@ -38,7 +39,7 @@ pub(super) fn migrate(database: &Database, commits: u64) -> Result<(), StorageFa
 
 /// Does step 1: writes each entry with its seal to the table `COPY`, in place of what an interrupted attempt left
 /// there.
-fn copy(database: &Database) -> Result<(), StorageFault> {
+fn copy(database: &Database) -> Result<(), Failure> {
     let write = database.begin_write()?;
     write.delete_table(COPY)?;
     let rows = write.open_table(ROWS)?;
@@ -52,20 +53,20 @@ fn copy(database: &Database) -> Result<(), StorageFault> {
 }
 
 /// Returns the sum that the store has with the copy.
-fn verify(database: &Database) -> Result<Sum, StorageFault> {
+fn verify(database: &Database) -> Result<Sum, Failure> {
     let read = database.begin_read()?;
     let (original, _) = content(&read, ROWS, Format::Unsealed)?;
     match content(&read, COPY, Format::Current) {
         Ok((copy, sum)) if copy == original => Ok(sum),
         // The store itself is whole, so this is no reason for a rescue.
-        Ok(_) | Err(StorageFault::Damaged(_)) => {
+        Ok(_) | Err(Failure(StorageFault::Damaged(_))) => {
             Err(std::io::Error::other("the migrated entries differ from the original ones, which are kept").into())
         }
         Err(fault) => Err(fault),
     }
 }
 
-fn switch(database: &Database, sum: Sum, commits: u64) -> Result<(), StorageFault> {
+fn switch(database: &Database, sum: Sum, commits: u64) -> Result<(), Failure> {
     let write = database.begin_write()?;
     write.delete_table(ROWS)?;
     write.rename_table(COPY, ROWS)?;

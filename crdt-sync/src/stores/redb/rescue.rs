@@ -89,7 +89,7 @@ impl RedbStorage {
         let damaged = damaged.as_ref();
         let mut store = Self::open(path)?;
         let loaded = store.load()?;
-        let found = in_store(damaged, || intact_state::<S>(damaged, loaded.meta.as_ref().map(|meta| meta.scope)))?;
+        let found = in_store(damaged, || Ok(intact_state::<S>(damaged, loaded.meta.as_ref().map(|meta| meta.scope))?))?;
         let Some((batch, count)) = salvaged(&found, &loaded) else { return Ok(0) };
         // No replica has checked that this store is not an older copy, so the memo must not vouch for it.
         if let Some(memo) = store.memo.take() {
@@ -131,10 +131,10 @@ pub(crate) fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) 
 /// Returns the first unused name of `NAME.damaged`, `NAME.damaged-2` and so on.
 pub(crate) fn free_name(path: &Path) -> io::Result<PathBuf> {
     for number in 1_u32.. {
-        let mut name = path.as_os_str().to_owned();
-        name.push(if number == 1 { ".damaged".to_owned() } else { format!(".damaged-{number}") });
-        if !Path::new(&name).try_exists()? {
-            return Ok(name.into());
+        let extension = if number == 1 { "damaged".to_owned() } else { format!("damaged-{number}") };
+        let name = path.with_added_extension(extension);
+        if !name.try_exists()? {
+            return Ok(name);
         }
     }
     Err(io::ErrorKind::AlreadyExists.into())

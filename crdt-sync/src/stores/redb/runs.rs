@@ -5,6 +5,7 @@
 use crdt_core::{COUNTER_MAX, DotSet, ReplicaId};
 use redb::ReadableTable as _;
 
+use super::fault::Failure;
 use super::key::{Key, key, parse};
 use super::sum::Summed;
 use crate::types::StorageFault;
@@ -22,7 +23,7 @@ pub(super) fn add(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), redb::Stora
 /// one row with them.
 fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u64) -> Result<(), redb::StorageError> {
     // Merge the last stored run that begins no later than the new one, if it reaches that.
-    if let Some(row) = table.rows().range::<&Key>(&key(replica, 0)..=&key(replica, first))?.next_back() {
+    if let Some(row) = table.rows().range(&key(replica, 0)..=&key(replica, first))?.next_back() {
         let (stored_key, stored_last) = row?;
         if stored_last.value().saturating_add(1) >= first {
             // A key is the replica and the first counter.
@@ -35,7 +36,7 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
     let mut inside = Vec::new();
     let next = key(replica, first.saturating_add(1));
     let end = key(replica, last.saturating_add(1));
-    for row in table.rows().range::<&Key>(&next..=&end)? {
+    for row in table.rows().range(&next..=&end)? {
         let (stored_key, stored_last) = row?;
         inside.push(*stored_key.value());
         last = last.max(stored_last.value());
@@ -48,10 +49,10 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
 }
 
 /// This is rare, so it reads all runs of the replicas that the dots belong to.
-pub(super) fn remove(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), StorageFault> {
+pub(super) fn remove(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), Failure> {
     for (replica, ..) in dots.runs() {
         let mut held = DotSet::new();
-        for row in table.rows().range::<&Key>(&key(replica, 0)..=&key(replica, COUNTER_MAX))? {
+        for row in table.rows().range(&key(replica, 0)..=&key(replica, COUNTER_MAX))? {
             let (at, last) = row?;
             read(at.value(), last.value(), &mut held)?;
         }

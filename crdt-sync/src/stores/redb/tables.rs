@@ -6,12 +6,12 @@
 use crdt_core::Canonical as _;
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 
+use super::fault::Failure;
 use super::key::{Key, key, key_of};
 use super::runs;
 use super::seal::seal;
 use super::sum::{Sum, Summed};
 use crate::storage::{Batch, Stage};
-use crate::types::StorageFault;
 
 /// The live entries, mostly one to a row: an add costs its own size, never the set's.
 pub(super) const ROWS: TableDefinition<'_, &Key, &[u8]> = TableDefinition::new("rows");
@@ -61,7 +61,7 @@ pub(super) struct Tables<'t> {
 }
 
 impl<'t> Tables<'t> {
-    pub(super) fn open(write: &'t WriteTransaction) -> Result<Self, StorageFault> {
+    pub(super) fn open(write: &'t WriteTransaction) -> Result<Self, Failure> {
         Ok(Self {
             rows: Summed::open(write, ROWS)?,
             staged: Summed::open(write, STAGED)?,
@@ -77,7 +77,7 @@ impl<'t> Tables<'t> {
 
     /// Writes one batch into the tables. The order matters: rows are removed before they are put, dots are withdrawn
     /// before they are added, and records are added to the log before they are dropped.
-    pub(super) fn apply(&mut self, batch: &Batch) -> Result<(), StorageFault> {
+    pub(super) fn apply(&mut self, batch: &Batch) -> Result<(), Failure> {
         for dot in &batch.remove {
             self.rows.remove(&key_of(*dot))?;
         }
@@ -143,13 +143,13 @@ impl<'t> Tables<'t> {
         Ok(())
     }
 
-    pub(super) fn set_engine_cursor(&mut self, cursor: &[u8]) -> Result<(), StorageFault> {
+    pub(super) fn set_engine_cursor(&mut self, cursor: &[u8]) -> Result<(), Failure> {
         Ok(self.small.put(ENGINE, cursor)?)
     }
 
     /// Finishes the writes of a transaction: stores the format and the count of `commits`, and adds the changes of all
     /// tables to the stored sum. Call this last before the commit, or the store will load as damaged.
-    pub(super) fn seal(mut self, commits: u64, write: &WriteTransaction) -> Result<(), StorageFault> {
+    pub(super) fn seal(mut self, commits: u64, write: &WriteTransaction) -> Result<(), Failure> {
         self.small.put(FORMAT, FORMAT_VERSION)?;
         self.small.put(COMMITS, commits.to_le_bytes().as_slice())?;
         let parts = [
@@ -164,7 +164,7 @@ impl<'t> Tables<'t> {
         ];
 
         let mut table = write.open_table(SUM)?;
-        let before = table.get(())?.map_or_else(Sum::default, |sum| Sum::from_row(sum.value()));
+        let before = table.get(())?.map_or_default(|sum| Sum::from_row(sum.value()));
         table.insert((), parts.into_iter().fold(before, Sum::with).to_row())?;
         Ok(())
     }

@@ -1,5 +1,7 @@
 //! The embedded store beside the one in memory, which is the reference.
 
+use std::assert_matches;
+
 use quickcheck::{Arbitrary, Gen, QuickCheck};
 use std::fs;
 
@@ -182,7 +184,7 @@ fn another_file_is_refused_and_left_as_it_was() {
     let path = folder.path().join("store");
     fs::write(&path, b"a letter to a friend, not a database").unwrap();
     let error = RedbStorage::open(&path).unwrap_err();
-    assert!(matches!(error.fault(), StorageFault::Foreign(_)), "{error:?}");
+    assert_matches!(error.fault(), StorageFault::Foreign(_), "{error:?}");
     assert_eq!(fs::read(&path).unwrap(), b"a letter to a friend, not a database");
 }
 
@@ -236,7 +238,7 @@ fn a_folder_that_was_copied_is_another_memory() {
 #[test]
 fn a_large_store_is_not_kept_in_memory() {
     use super::crash::{Disk, made, open};
-    use redb::{ReadableDatabase as _, TableDefinition};
+    use redb::{ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
     const FILLER: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("filler");
     let folder = tempfile::tempdir().unwrap();

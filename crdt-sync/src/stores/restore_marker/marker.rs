@@ -69,9 +69,7 @@ const SLOW_NS: u64 = 10_000_000_000;
 impl Marker {
     /// Returns the path of the marker file of a store: its own with `.marker` appended.
     pub(in crate::stores) fn path_of(store: &Path) -> PathBuf {
-        let mut name = store.as_os_str().to_owned();
-        name.push(".marker");
-        PathBuf::from(name)
+        store.with_added_extension("marker")
     }
 
     /// Reads the marker file, and keeps it open for writing. A missing or broken file gives an empty marker.
@@ -162,11 +160,10 @@ impl Marker {
     /// Writes a new marker file under another name, flushes it and renames it, so that there is always a whole file or
     /// none.
     fn replace(&mut self, number: u64, before: u64, commits: u64) -> io::Result<()> {
-        let mut new = self.path.clone().into_os_string();
-        new.push(".new");
+        let new = self.path.with_added_extension("new");
         let _ = fs::remove_file(&new);
         // Without its extension, the path is that of the store, whose owner and mode the file takes.
-        let mut file = crate::stores::permissions::create_like(new.as_ref(), &self.path.with_extension(""))?;
+        let mut file = crate::stores::permissions::create_like(&new, &self.path.with_extension(""))?;
         let id = FileId::of(&file.metadata()?);
 
         // Keep the old boot id until the commit. The store is unchanged until then, so a restart must still show.

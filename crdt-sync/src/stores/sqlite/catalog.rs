@@ -172,7 +172,7 @@ impl Tables<'_> {
     /// Returns up to `limit` documents that are marked as due, each with the bytes of its mark, in order after the id
     /// `after`. A mark is a relay's undelivered webhook, or a device's unsent edits. A damaged one gives empty bytes.
     pub(crate) fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
-        let after = after.map_or_else(Vec::new, |id| id.to_bytes().to_vec());
+        let after = after.map_or_default(|id| id.to_bytes().to_vec());
         let mut found = Vec::new();
         let sql = "SELECT document, bytes FROM due WHERE document > ? ORDER BY document LIMIT ?";
         self.query(sql, &[&after, &count(limit)], &mut |row| {

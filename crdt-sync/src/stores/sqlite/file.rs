@@ -38,7 +38,7 @@ const SCHEMA: &str = "
 ";
 
 /// How long to wait while another process writes.
-const BUSY_MAX: Duration = Duration::from_secs(60);
+const BUSY_MAX: Duration = Duration::from_mins(1);
 
 /// Warns once if the linked SQLite has a known bug that corrupts stores. A program that embeds this crate may link an
 /// older one than our lock file has.

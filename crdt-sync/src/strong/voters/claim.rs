@@ -59,7 +59,7 @@ impl Claim {
         let encode = |claim: Self| {
             [&claim.revision.to_le_bytes()[..], &[0], &claim.store.to_bytes(), &claim.voter.to_bytes()].concat()
         };
-        adding(claim.map(encode).unwrap_or_default(), writer).encode()
+        adding(claim.map_or_default(encode), writer).encode()
     }
 
     /// Decodes an element of the field that `group` wrote. Returns `None` if it is no claim, such as a step with

@@ -59,7 +59,7 @@ pub(super) fn read_frontier(received: &DotSet, from: &mut Decoder<'_>) -> Result
 }
 
 fn varint_len(int: u64) -> usize {
-    (64 - (int | 1).leading_zeros() as usize).div_ceil(7)
+    ((int | 1).bit_width() as usize).div_ceil(7)
 }
 
 /// How long a row is as runs, and as bits.

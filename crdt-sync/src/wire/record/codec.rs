@@ -94,8 +94,8 @@ impl<S: Model> Record<S> {
         // The record brings its own table of ids, which must be strictly ascending.
         let count = from.count(16)?;
         let mut ids = Ids::default();
-        for id in from.raw(16 * count)?.chunks_exact(16) {
-            let id = ReplicaId::from_bytes(id.try_into().expect("chunks of 16"));
+        for id in from.raw(16 * count)?.as_chunks().0 {
+            let id = ReplicaId::from_bytes(*id);
             if ids.as_slice().last().is_some_and(|before| *before >= id) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }

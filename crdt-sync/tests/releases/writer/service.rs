@@ -15,7 +15,7 @@ crdt_core::fields! {
     }
 }
 
-const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE: Duration = Duration::from_mins(1);
 
 fn second(second: u64) -> Timestamp {
     Timestamp::new(second * 1_000, 0)

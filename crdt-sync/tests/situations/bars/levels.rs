@@ -1,6 +1,7 @@
 //! What the levels of reads and the acknowledgements of edits cost: round trips, bytes, and time here. None of it may grow
 //! with the data.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::{DotSet, ReplicaId};
@@ -78,7 +79,7 @@ impl Group {
             self.step();
         }
         let answer = &self.answers[0];
-        assert!(matches!(answer, Event::Answered { outcome: Outcome::Here(_) | Outcome::Acked(_), .. }), "{answer:?}");
+        assert_matches!(answer, Event::Answered { outcome: Outcome::Here(_) | Outcome::Acked(_), .. });
         // Late answers are paid for, too.
         (0..4).for_each(|_| self.step());
         let longest = [ASK, ANSWER].map(|kind| self.longest.get(&kind).copied().unwrap_or(0));
@@ -244,7 +245,7 @@ fn levels_cost_little_time_here() {
         let now = group.now();
         for counter in 1..=waiters {
             let need = [crdt_core::Dot::new(ReplicaId::from_u128(9), counter).unwrap()].into_iter().collect();
-            group.replicas[1].wait_for(&need, now.steady + Duration::from_secs(3_600), now);
+            group.replicas[1].wait_for(&need, now.steady + Duration::from_hours(1), now);
         }
         group.drain(1);
         let merge = |number: u64| {

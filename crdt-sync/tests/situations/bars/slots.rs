@@ -1,5 +1,6 @@
 //! What commits and linearizable reads cost: round trips and bytes. None of it may grow with the data.
 
+use std::assert_matches;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ fn cost(group: &mut Group, at: usize, call: impl FnOnce(&mut Replica<Set>, Now))
         group.pass(5);
     }
     let answer = &group.answers[0];
-    assert!(matches!(answer, Event::Answered { outcome: Outcome::Here(_) | Outcome::Committed(_), .. }), "{answer:?}");
+    assert_matches!(answer, Event::Answered { outcome: Outcome::Here(_) | Outcome::Committed(_), .. });
     group.pass(200);
     let bytes = |kinds: RangeInclusive<u8>| group.sent.range(kinds).map(|(_, (_, bytes))| bytes).sum();
     let (trips, record_bytes) = (f64::from(steps) / 2.0, group.record_bytes);

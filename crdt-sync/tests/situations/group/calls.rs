@@ -1,5 +1,6 @@
 //! Calls go straight to those who answer them, so they take a few round trips in a group of any size.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_sync::{Ack, Config, Level, Outcome, Voters};
@@ -45,13 +46,13 @@ fn quorum_reads_and_commits_work_at_each_member() {
             let proposed = replica.propose(now, by, |data| Ok::<_, ()>(data.names().insert(at.to_string())));
             proposed.unwrap().unwrap().1.unwrap()
         });
-        assert!(matches!(outcome, Outcome::Committed(_)), "{outcome:?}");
+        assert_matches!(outcome, Outcome::Committed(_));
 
         let reader = (at + 7) % MEMBERS;
         for level in [Level::quorum(), Level::linearizable()] {
             let outcome =
                 network.call(reader, QUICK_MS, |replica, by, now| replica.ask(&level, None, by, now).unwrap());
-            assert!(matches!(outcome, Outcome::Here(_)), "{outcome:?}");
+            assert_matches!(outcome, Outcome::Here(_));
         }
         assert_eq!(network.replicas[reader].state().names().len(), at + 1);
         network.pass(20);
@@ -89,6 +90,6 @@ fn rights_come_from_a_member_that_is_no_neighbour() {
     for at in 1..MEMBERS {
         let outcome =
             network.call(at, QUICK_MS, |replica, by, now| replica.gather_rights(1, by, now, |data| Some(data.seats())));
-        assert!(matches!(outcome, Outcome::Rights { here: 1.., .. }), "{outcome:?} at {at}");
+        assert_matches!(outcome, Outcome::Rights { here: 1.., .. }, "{outcome:?} at {at}");
     }
 }

@@ -88,7 +88,7 @@ fn a_record_that_has_waited_is_pushed_to_the_peer_that_brought_its_cause() {
 fn records_that_are_queued_on_a_busy_link_are_not_asked_for_again() {
     let [writer, slow] = [0, 1];
     let mut network = Network::mesh(3, |config| {
-        config.timing.repair_every_min = std::time::Duration::from_secs(600);
+        config.timing.repair_every_min = std::time::Duration::from_mins(10);
         config.timing.repair_every_max = config.timing.repair_every_min;
     });
     network.edit(writer);

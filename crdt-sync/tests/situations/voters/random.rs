@@ -46,8 +46,10 @@ fn histories(count: u64) {
     for seed in 0..count {
         let scene = std::panic::catch_unwind(|| history(seed)).unwrap_or_else(|_| panic!("the seed is {seed}"));
         let steps: Vec<_> = scene.revisions.values().map(|(step, _)| step).collect();
-        for pair in steps.windows(2).filter(|pair| pair[0].next.as_ref().is_some_and(|next| *next != pair[0].voters)) {
-            *if pair[0].voters == pair[1].voters { &mut kept } else { &mut changed } += 1;
+        for [step, after] in
+            steps.array_windows().filter(|[step, _]| step.next.as_ref().is_some_and(|next| *next != step.voters))
+        {
+            *if step.voters == after.voters { &mut kept } else { &mut changed } += 1;
         }
         answered += scene.successes as u64;
     }

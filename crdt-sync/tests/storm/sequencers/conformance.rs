@@ -1,5 +1,6 @@
 //! What an application may rely on, whoever gives the order.
 
+use std::assert_matches;
 use std::thread;
 use std::time::Duration;
 
@@ -62,11 +63,11 @@ fn reads_and_refusals_see_the_newest_commit(nodes: &[Node<Shop>]) {
     for number in 100..109 {
         // A node that judged by its own copy would refuse.
         let swapped = shop::commit(&nodes[number as usize % 3], number, Change::Swap { expected }, PATIENCE);
-        assert!(matches!(swapped, Answer::Committed(_)), "{swapped:?}");
+        assert_matches!(swapped, Answer::Committed(_));
         assert!(ledger(&nodes[(number as usize + 2) % 3]).contains(&number));
         expected = number;
     }
-    assert!(matches!(book(&nodes[1], expected, PATIENCE), Err(CommitError::Refused(()))));
+    assert_matches!(book(&nodes[1], expected, PATIENCE), Err(CommitError::Refused(())));
 }
 
 fn an_edit_is_wherever_a_later_commit_is(nodes: &[Node<Shop>]) {
@@ -90,12 +91,12 @@ fn who_is_cut_off_loses_its_lease_and_says_so(nodes: &[Node<Shop>], cut_off_the_
     let lease = |at: usize, within| nodes[at].lease(|shop| shop.jobs(), "job", Duration::from_secs(2), within).wait();
     let first = lease(2, PATIENCE).unwrap();
     ledger(&nodes[0]);
-    assert!(matches!(lease(0, SOON), Err(LeaseError::Held { by }) if by == nodes[2].id()));
+    assert_matches!(lease(0, SOON), Err(LeaseError::Held { by }) if by == nodes[2].id());
     cut_off_the_last();
     soon(|| !nodes[2].health().is_well());
-    assert!(matches!(book(&nodes[2], 300, SOON), Err(CommitError::NoMajority)));
+    assert_matches!(book(&nodes[2], 300, SOON), Err(CommitError::NoMajority));
     let read = nodes[2].read_at(Level::linearizable(), SOON, shop::view).wait();
-    assert!(matches!(&read, Err(ReadError::NoMajority { best, .. }) if !best.achieved.linearizable), "{read:?}");
+    assert_matches!(&read, Err(ReadError::NoMajority { best, .. }) if !best.achieved.linearizable);
     nodes[2].edit(|shop| shop.set().insert(300_u64)).wait().unwrap();
     let next = lease(0, PATIENCE).unwrap();
     assert!(!first.is_held() && next.fence() > first.fence());

@@ -1,5 +1,6 @@
 //! What only a sequencer can lose: answers, entries, and the nodes that had the causes of a commit.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
@@ -94,7 +95,7 @@ fn a_commit_outlives_the_only_node_that_had_its_causes(connect: Connect<'_>) {
     book(&heir, 3, PATIENCE).unwrap();
     let sizes: Vec<_> =
         connect().read(ScopeId::named("orphans"), 0, 9, PATIENCE).unwrap().entries.iter().map(Vec::len).collect();
-    assert!(matches!(sizes[..], [8_000..20_000, ..600, ..600, ..200]), "each edit is carried once: {sizes:?}");
+    assert_matches!(sizes[..], [8_000..20_000, ..600, ..600, ..200], "each edit is carried once: {sizes:?}");
 }
 
 fn causes_that_fit_no_entry_wait_for_a_second_copy(connect: Connect<'_>) {
@@ -103,7 +104,7 @@ fn causes_that_fit_no_entry_wait_for_a_second_copy(connect: Connect<'_>) {
         node.edit(|shop| shop.notes().insert(vec![number; 50_000])).wait().unwrap();
     }
     soon(|| {
-        assert!(matches!(book(&node, 1, SOON), Err(CommitError::NoMajority)));
+        assert_matches!(book(&node, 1, SOON), Err(CommitError::NoMajority));
         trouble(&node) == Some(SequencerError::CausesUnshared)
     });
     let linked = link(&node, &peer);
@@ -131,7 +132,7 @@ fn entries_are_trimmed_once_the_peers_have_them(connect: Connect<'_>) {
     soon(|| entries() == 2);
 
     let (late, _) = lone("trim", connect);
-    assert!(matches!(book(&late, 1, SOON), Err(CommitError::NoMajority)));
+    assert_matches!(book(&late, 1, SOON), Err(CommitError::NoMajority));
     soon(|| {
         matches!(late.read_at(Level::linearizable(), SOON, shop::view).wait().unwrap_err(), ReadError::NotYet { .. })
     });
@@ -146,7 +147,7 @@ fn a_wrong_log_is_reported_and_not_used(connect: Connect<'_>) {
     tricks.set(Line::Astray);
     assert!(node.read_at(Level::linearizable(), SOON, shop::view).wait().is_err());
     soon(|| trouble(&node) == Some(SequencerError::Behind { head: 0, here: 1 }));
-    assert!(matches!(book(&node, 2, SOON), Err(CommitError::NoMajority)));
+    assert_matches!(book(&node, 2, SOON), Err(CommitError::NoMajority));
     tricks.set(Line::Noisy);
     book(&other, 3, PATIENCE).unwrap();
     soon(|| matches!(trouble(&node), Some(SequencerError::Damaged(_))));
@@ -161,7 +162,7 @@ pub(super) fn the_server_is_killed(server: &mut Database) {
     (0..20).for_each(|number| book(&node, number, PATIENCE).unwrap());
     server.kill();
     soon(|| matches!(trouble(&node), Some(SequencerError::Unavailable(_))));
-    assert!(matches!(book(&node, 20, SOON), Err(CommitError::NoMajority)));
+    assert_matches!(book(&node, 20, SOON), Err(CommitError::NoMajority));
     server.launch();
     assert_eq!(ledger(&open()), Vec::from_iter(0..20));
     book(&node, 20, PATIENCE).unwrap();

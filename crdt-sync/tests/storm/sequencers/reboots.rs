@@ -3,6 +3,7 @@
 
 mod site;
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -119,13 +120,13 @@ fn edits_spread(ada: &Node<Office>, ben: &Node<Office>, answers: &Answers) {
 
 fn commits_keep_their_order(nodes: &[&Node<Office>; 2], answers: &mut Answers) {
     let claim = |node: &Node<Office>, name: u64| {
-        node.commit(PATIENCE, |office| office.names().insert(name).then_some(()).ok_or("taken")).wait()
+        node.commit(PATIENCE, |office| office.names().insert(name).ok_or("taken")).wait()
     };
     claim(nodes[0], answers.rounds).unwrap();
     answers.rounds += 1;
     let names = nodes[1].read_at(Level::linearizable(), PATIENCE, |office| office.names().len() as u64).wait();
     assert_eq!(names.unwrap().value, answers.rounds);
-    assert!(matches!(claim(nodes[1], 0), Err(CommitError::Refused("taken"))));
+    assert_matches!(claim(nodes[1], 0), Err(CommitError::Refused("taken")));
     for node in nodes {
         let lease = node.lease(|office| office.jobs(), "mail", PATIENCE, PATIENCE).wait().unwrap();
         assert!(lease.fence() > answers.fence, "the fence {} follows {}", lease.fence(), answers.fence);

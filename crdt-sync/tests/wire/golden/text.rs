@@ -1,5 +1,6 @@
 //! A stream on which two people type: its pushes are packed.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use crdt_core::{Causal, DotSet, Merge as _, Text, Timestamp, Writer};
@@ -75,7 +76,7 @@ fn a_stream_that_loses_a_packed_frame_takes_no_other() {
     let mut reader = reader();
     let frames = lines(FILE);
     let read = [0, 1, 2, 4, 3].map(|at| reader.read::<Text>(&frames[at].1));
-    assert!(matches!(read, [Ok(_), Ok(_), Ok(_), Err(FrameError::Malformed(_)), Err(FrameError::Closed)]), "{read:?}");
+    assert_matches!(read, [Ok(_), Ok(_), Ok(_), Err(FrameError::Malformed(_)), Err(FrameError::Closed)]);
 }
 
 #[test]

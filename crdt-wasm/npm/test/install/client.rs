@@ -6,7 +6,7 @@ use crdt_sync::crdt_core::Document;
 use crdt_sync::drive::{Node, websocket};
 use crdt_sync::{Config, MemoryStorage, ScopeId};
 
-const WITHIN: Duration = Duration::from_secs(120);
+const WITHIN: Duration = Duration::from_mins(2);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {

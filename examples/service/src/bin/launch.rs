@@ -63,7 +63,7 @@ fn time_write(all: &[Process]) -> io::Result<Duration> {
 fn wait_until(mut is_done: impl FnMut() -> io::Result<bool>) -> io::Result<()> {
     let start = Instant::now();
     while !is_done()? {
-        if start.elapsed() > Duration::from_secs(120) {
+        if start.elapsed() > Duration::from_mins(2) {
             return Err(io::Error::other("a process has not caught up in two minutes"));
         }
         thread::sleep(Duration::from_millis(1).max(start.elapsed() / 10));

@@ -1,5 +1,6 @@
 //! Model versions: one release follows another, and a conversation never falls back to an older model.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
@@ -17,7 +18,7 @@ pub(crate) fn run(servers: &mut Trio<Lab>) -> Outcome<String> {
     servers.cut(3);
     decide(&servers[1], "version", Some(1), 2, PATIENCE)?;
     let rival = decide(&servers[2], "version", Some(1), 3, PATIENCE);
-    assert!(matches!(rival, Err(CommitError::Refused(_))), "only one release replaces version 1: {rival:?}");
+    assert_matches!(rival, Err(CommitError::Refused(_)), "only one release replaces version 1: {rival:?}");
 
     assert_eq!(serve(&servers[1], &mut ada, PATIENCE)?, Some(2));
     assert_eq!(serve(&servers[3], &mut ada, SOON)?, None, "ada has talked to version 2");

@@ -2,6 +2,8 @@
 //!
 //! The workers agree on one seed. Each derives the same order from it and takes its own share, with no further message.
 
+use std::assert_matches;
+
 use crdt_examples::random::Random;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 use crdt_sync::drive::CommitError;
@@ -31,7 +33,7 @@ pub(crate) fn run(workers: &mut Trio<Lab>) -> Outcome<String> {
         workers[worker].edit(|lab| share.for_each(|sample| _ = lab.seen().insert(sample))).wait()?;
     }
     let next = decide(&workers[3], "seed of epoch 2", None, 44, SOON);
-    assert!(matches!(next, Err(CommitError::NoMajority)), "nobody begins an epoch alone: {next:?}");
+    assert_matches!(next, Err(CommitError::NoMajority), "nobody begins an epoch alone: {next:?}");
 
     workers.join(3)?;
     workers.settle()?;

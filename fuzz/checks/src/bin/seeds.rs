@@ -43,7 +43,7 @@ fn main() -> io::Result<()> {
         let mut bytes = script(4 * number);
         if number % 2 == 1 {
             // Symbols of 8 bytes, and runs that overlap.
-            for step in bytes[2..].chunks_exact_mut(4) {
+            for step in bytes[2..].as_chunks_mut::<4>().0 {
                 (step[0], step[1], step[2]) = (step[0] & 0x7f, step[1] & 3, step[2] & 1);
             }
         }

@@ -27,7 +27,7 @@ impl BoundedCounter {
 
     /// Turns a patch of the replica `me` into the row to write, and returns the dots of the rows that it replaces.
     /// Returns `None` if the patch raises no amount, so that nothing is to be written.
-    pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<[Dot; 1]>> {
+    pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<Dot, 1>> {
         // Find the rows that now hold the greatest amount of each part in the patch. If there is no such row, the
         // counter of its dot is 0, which gives no dot.
         let mut grows = false;

@@ -28,7 +28,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, GMap, OrMap
 pub(super) struct Dated<V> {
     pub(super) value: V,
     /// Ascending by deadline, and none is empty. There are several only after concurrent edits.
-    parts: SmallVec<[Part; 1]>,
+    parts: SmallVec<Part, 1>,
     /// The entries that only extend the deadline. No read shows their value. Never empty.
     touches: Option<Box<Self>>,
 }

@@ -256,7 +256,7 @@ impl Reader<'_> {
     fn html(&mut self, tag: &str) {
         let name = tag.trim_matches(['<', '>', '/', ' ']);
         // `EMBED_TAG` has the text before and behind the JSON in the opening tag.
-        let json = tag.strip_prefix(EMBED_TAG[0]).and_then(|rest| rest.strip_suffix(EMBED_TAG[1]));
+        let json = tag.strip_circumfix(EMBED_TAG[0], EMBED_TAG[1]);
         match json.and_then(|json| Value::from_json(&json.parse().ok()?).ok()) {
             Some(Value::Record(embed)) => {
                 self.state.embed = Some((embed.into_iter().collect(), 0));
@@ -341,7 +341,7 @@ impl Reader<'_> {
         self.state.embed = None;
         self.state.has_only_label = false;
         if let Some(raw) = self.state.raw.take() {
-            self.text(raw.strip_suffix('\n').unwrap_or(&raw));
+            self.text(raw.trim_suffix('\n'));
         }
         self.state.is_open = false;
         self.state.marks = Default::default();

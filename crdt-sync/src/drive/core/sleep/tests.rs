@@ -1,5 +1,6 @@
 //! A node that may sleep, and a client whose frames the test carries.
 
+use std::assert_matches;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
@@ -239,7 +240,7 @@ async fn a_store_that_fails_or_comes_back_with_less_is_an_error() {
         let room = Room::asleep();
         *room.store.spoil.lock().unwrap() = Some(spoil);
         let error = room.server.core.driver().keep_awake().await.map(drop).unwrap_err();
-        assert!(matches!(&error, NodeError::StoreFailed(why) if why.contains(reason)), "{error}");
+        assert_matches!(&error, NodeError::StoreFailed(why) if why.contains(reason));
         assert!(room.server.edit(|set| set.insert(2_u64)).await.is_err());
         assert!(
             catch_unwind(AssertUnwindSafe(|| room.server.read(|set| set.len()))).is_err(),

@@ -227,6 +227,6 @@ fn connects(client: &Client) -> u64 {
 const PULL_MESSAGES: usize = 1_024;
 const PULL_BYTES: usize = 4 << 20;
 const PULL_FOR: Duration = Duration::from_secs(5);
-const IDLE_MAX: Duration = Duration::from_secs(60);
+const IDLE_MAX: Duration = Duration::from_mins(1);
 /// If the server has not ended a batch this long after its time, the library does, and reports no error.
 const GRACE: Duration = Duration::from_secs(5);

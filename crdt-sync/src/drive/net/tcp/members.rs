@@ -196,7 +196,7 @@ mod tests {
         let config = Config::new(ScopeId::from_bytes([6; 16]));
         let node = Node::<OrSet<u64>>::open(MemoryStorage::new(), config).unwrap();
         let mut membership = Membership::new(([127, 0, 0, 1], 1).into(), Vec::<String>::new());
-        membership.probe_every = Duration::from_secs(3_600);
+        membership.probe_every = Duration::from_hours(1);
 
         let members = join(&node, membership, Security::Plain);
         tokio::task::yield_now().await;
@@ -205,7 +205,7 @@ mod tests {
 
         let start = std::time::Instant::now();
         while core.upgrade().is_some() {
-            assert!(start.elapsed() < Duration::from_secs(60), "it is kept");
+            assert!(start.elapsed() < Duration::from_mins(1), "it is kept");
             sleep(Duration::from_millis(5)).await;
         }
         drop(members);

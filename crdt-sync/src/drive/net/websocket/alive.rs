@@ -41,7 +41,7 @@ pub(crate) struct Pace {
 /// Some proxies forget what is idle for 30 seconds. A page with channels speaks after 25, and so needs no ping. Eight
 /// documents that come over one line of 15 kB a second have less than 2 kB each.
 pub(crate) const PACE: Pace =
-    Pace { ping_every: Duration::from_secs(28), silent_for: Duration::from_secs(60), bytes_per_second: 1 << 10 };
+    Pace { ping_every: Duration::from_secs(28), silent_for: Duration::from_mins(1), bytes_per_second: 1 << 10 };
 
 /// A connection that notes when bytes came, and counts the memory that they take.
 pub(crate) struct Ear<T> {
@@ -206,6 +206,8 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Sink<Message> for Alive<T> {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use futures_util::{SinkExt as _, StreamExt as _};
     use tokio::io::DuplexStream;
     use tokio::time::{sleep, timeout};
@@ -261,7 +263,7 @@ mod tests {
         let (mut server, page) = pair().await;
         let start = Instant::now();
         let ended = timeout(Duration::from_secs(20), server.next()).await.expect("it ends");
-        assert!(matches!(&ended, Some(Err(error)) if is_timed_out(error)), "{ended:?}");
+        assert_matches!(&ended, Some(Err(error)) if is_timed_out(error));
         assert!(start.elapsed() >= FAST.silent_for);
         drop(page);
     }
@@ -273,7 +275,7 @@ mod tests {
         let start = Instant::now();
         server.send(Message::Binary(vec![0; 2_000].into())).await.unwrap();
         let ended = timeout(Duration::from_secs(20), server.next()).await.expect("it ends");
-        assert!(matches!(&ended, Some(Err(error)) if is_timed_out(error)), "{ended:?}");
+        assert_matches!(&ended, Some(Err(error)) if is_timed_out(error));
         assert!(start.elapsed() >= FAST.silent_for + Duration::from_secs(2), "{:?}", start.elapsed());
         drop(page);
     }

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::{Endpoint, Greeting as _};
 use crate::drive::net::tcp::Service;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const WITHIN: Duration = Duration::from_mins(1);
 const ANSWER_BYTES_MAX: usize = 1 << 30;
 
 impl Endpoint {

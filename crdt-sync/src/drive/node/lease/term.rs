@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn a_term_that_was_over_stays_over_when_the_wall_clock_is_put_right() {
         let start = Moment::now();
-        let mut term = Term::new(start, Duration::from_secs(60));
+        let mut term = Term::new(start, Duration::from_mins(1));
         assert!(term.is_on(at(start, 20, 20)));
         assert!(!term.is_on(at(start, 20, 3_620)));
         assert!(!term.is_on(at(start, 25, 25)));

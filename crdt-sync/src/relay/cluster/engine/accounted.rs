@@ -71,6 +71,8 @@ impl<E: Engine> Engine for Accounted<E> {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use futures_util::FutureExt as _;
 
     use super::*;
@@ -111,7 +113,7 @@ mod tests {
         let documents = budget.charge_resident(budget.max());
         assert!(pages.next().now_or_never().is_none());
         drop(documents);
-        assert!(matches!(pages.next().await, Some(Ok(_))));
+        assert_matches!(pages.next().await, Some(Ok(_)));
         assert_eq!(budget.usage().used_bytes, MESSAGE_BYTES * BYTES_PER_MESSAGE_BYTE);
         assert!(pages.next().await.is_none());
         assert_eq!(budget.usage().resident_bytes, MESSAGE_BYTES * BYTES_PER_MESSAGE_BYTE);
@@ -120,6 +122,6 @@ mod tests {
         let mut pages = engine.follow(ScopeId::named("a"), 1);
         assert!(pages.next().now_or_never().is_none());
         engine.charge.settle(0, Amount::default());
-        assert!(matches!(pages.next().await, Some(Ok(_))));
+        assert_matches!(pages.next().await, Some(Ok(_)));
     }
 }

@@ -112,7 +112,7 @@ async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one
     documents.close_idle(Duration::ZERO, u64::MAX).await;
     assert_eq!(documents.len(), 2, "somebody is in both");
     drop((used, empty));
-    documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
+    documents.close_idle(Duration::from_hours(1), u64::MAX).await;
     assert!(documents.has(scope("used")) && !documents.has(scope("empty")));
     documents.close_idle(Duration::ZERO, u64::MAX).await;
     assert_eq!(documents.len(), 0);
@@ -122,7 +122,7 @@ async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one
 async fn for_memory_the_document_that_was_left_first_is_closed_and_none_that_is_in_use() {
     let documents = OpenDocuments::new(Arc::new(in_memory), 9, Arc::new(Lone));
     let names = ["used", "first", "second"];
-    let hour = Duration::from_secs(3_600);
+    let hour = Duration::from_hours(1);
     let mut guests = Vec::new();
     for name in names {
         let guest = documents.enter(scope(name), Who::Client).await.unwrap().unwrap();
@@ -155,7 +155,7 @@ async fn tidying_passes_over_documents_in_which_nothing_happens() {
     }
 
     let dirty_after_tidying = async || {
-        let bytes = documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
+        let bytes = documents.close_idle(Duration::from_hours(1), u64::MAX).await;
         let dirty = documents.0.dirty.take();
         dirty.iter().for_each(|document| documents.0.dirty.mark(*document));
         tokio::time::sleep(Duration::from_millis(5)).await;

@@ -161,7 +161,7 @@ fn a_client_that_has_reconnected_or_uses_all_numbers_is_not_reported() {
 #[test]
 fn a_lone_client_is_paused_until_a_second_link_opens() {
     let mut presence = room(1);
-    let later = START + Duration::from_secs(3_600);
+    let later = START + Duration::from_hours(1);
     presence.receive(LINK, &shown(1, 5), START);
     presence.heard_alone();
     assert_eq!(sent(&mut presence), [(1, Note::pause("1"))]);

@@ -168,7 +168,7 @@ impl Lease {
 
             // A relay that is still there keeps the time when it was last out of reach, and the sender that shows it
             // alive. The senders that remain in `earlier` are dropped at the end.
-            let (missed, alive) = earlier.remove(&id).map(|(member, alive)| (member.missed, alive)).unwrap_or_default();
+            let (missed, alive) = earlier.remove(&id).map_or_default(|(member, alive)| (member.missed, alive));
             let room = column::<i64>(row, 3)?.cast_unsigned();
             others.insert(
                 id,

@@ -32,7 +32,7 @@ const SETTINGS: &str = "
 const PROBE_AFTER: Duration = Duration::from_millis(1_500);
 const PROBE_WITHIN: Duration = Duration::from_secs(1);
 /// After this time, it is replaced without one: many probes in a row could use up the time of a statement.
-const REPLACE_AFTER: Duration = Duration::from_secs(180);
+const REPLACE_AFTER: Duration = Duration::from_mins(3);
 const CONNECT_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
 /// A parameter of a statement.
@@ -104,7 +104,7 @@ impl Pool {
     /// fail if they take longer than `within`.
     pub(super) fn new(hosts: Hosts, tls: Arc<Tls>, schema: Option<&str>, size: usize, within: Duration) -> Self {
         let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
-        let path = schema.map(|schema| format!("; set local search_path = \"{schema}\"")).unwrap_or_default();
+        let path = schema.map_or_default(|schema| format!("; set local search_path = \"{schema}\""));
 
         // Building fails only if the pool has timeouts of its own, which need a runtime. This one has none.
         Self { sessions: pool.expect("only timeouts need more"), settings: format!("{SETTINGS}{path}").into(), within }

@@ -1,5 +1,7 @@
 //! Stores that release `b7c24c6` wrote, and migrations of them that are interrupted.
 
+use core::assert_matches;
+
 use super::*;
 use crate::storage::{Loaded, Storage as _};
 use crate::stores::redb::crash::{Disk, Kept, open};
@@ -47,7 +49,7 @@ fn a_kill_or_a_full_disk_at_any_write_or_flush_loses_nothing() {
             let killed = Disk::new(bytes.clone(), Some(at));
             let full = Disk::full_at(bytes.clone(), at);
             for error in [&killed, &full].into_iter().filter_map(|disk| open(disk, &marker).err()) {
-                assert!(matches!(error.fault(), StorageFault::Io(_) | StorageFault::Poisoned), "at {at}: {error}");
+                assert_matches!(error.fault(), StorageFault::Io(_) | StorageFault::Poisoned, "at {at}: {error}");
             }
             let disks = [Kept::Nothing, Kept::Everything, Kept::Some(at * 7_919)].map(|kept| killed.restarted(kept));
             for disk in disks.into_iter().chain([Disk::new(full.bytes(), None)]) {
@@ -67,7 +69,7 @@ fn a_copy_that_differs_is_not_taken() {
     let database = database(sample("store"));
     copy(&database).unwrap();
     remove_a_row(&database, COPY);
-    assert!(matches!(verify(&database), Err(StorageFault::Io(_))));
+    assert_matches!(verify(&database), Err(Failure(StorageFault::Io(_))));
 }
 
 #[test]
