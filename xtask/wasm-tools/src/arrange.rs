@@ -20,7 +20,7 @@ pub(crate) fn arrange(wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
         let mut opcodes = Vec::new();
         for operator in body.get_operators_reader()?.into_iter_with_offsets() {
             let (operator, at) = operator?;
-            opcodes.push(wasm[at]);
+            opcodes.push(wasm[at as usize]);
             if let Operator::Call { function_index } = operator {
                 calls[function_index as usize] += 1;
             }
@@ -54,7 +54,7 @@ impl Reencode for Reorder {
 
     /// Engines ignore the hint of alignment, and one value compresses better than four.
     fn mem_arg(&mut self, place: wasmparser::MemArg) -> Result<MemArg, reencode::Error> {
-        Ok(MemArg { offset: place.offset, align: 0, memory_index: place.memory })
+        Ok(MemArg { align: 0, ..reencode::utils::mem_arg(self, place)? })
     }
 
     fn function_index(&mut self, function: u32) -> Result<u32, reencode::Error> {

@@ -8,9 +8,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::ops::Range;
 
 use wasm_encoder::{CustomSection, Section as _};
 use wasmparser::{FunctionBody, Operator, Parser, Payload};
+
+use crate::indices;
 
 /// The columns in their order in the text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,7 +81,9 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     let (mut code, mut functions) = (0..0, Vec::new());
     for payload in Parser::new(0).parse_all(wasm) {
         match payload? {
-            Payload::CodeSectionStart { range, size, .. } => code = range.end - size as usize..range.end,
+            Payload::CodeSectionStart { unchecked_range: Range { end, .. }, size, .. } => {
+                code = indices(end - u64::from(size)..end)
+            }
             Payload::CodeSectionEntry(body) => functions.push(Function::read(wasm, &body)?),
             _ => {}
         }
@@ -138,12 +143,12 @@ struct Function<'w> {
 impl<'w> Function<'w> {
     fn read(wasm: &'w [u8], body: &FunctionBody<'w>) -> wasmparser::Result<Self> {
         let reader = body.get_operators_reader()?;
-        let locals = &wasm[body.range().start..reader.original_position()];
+        let locals = &wasm[indices(body.range().start..reader.original_position())];
         let operators = reader.into_iter_with_offsets().collect::<Result<Vec<_>, _>>()?;
         let mut frame = [].as_slice();
         let instructions = operators.iter().enumerate().map(|(at, (operator, start))| {
             let next = operators.get(at + 1);
-            let bytes = &wasm[*start..next.map_or(body.range().end, |(_, start)| *start)];
+            let bytes = &wasm[indices(*start..next.map_or(body.range().end, |(_, start)| *start))];
             let ((head, mut column), operand) = split(bytes, operator, next.map(|(operator, _)| operator));
             // The stack pointer is a global. A wrong guess costs bytes, and changes no instruction.
             if column == Some(Column::Summands) {

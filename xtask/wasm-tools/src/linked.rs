@@ -8,6 +8,8 @@ use wasmparser::{
     ExternalKind, FunctionBody, KnownCustom, Linking, Parser, Payload, RelocationType, SymbolInfo, TypeRef,
 };
 
+use crate::indices;
+
 #[derive(Default)]
 pub(crate) struct Linked<'w> {
     pub(crate) bodies: Vec<FunctionBody<'w>>,
@@ -24,7 +26,7 @@ impl<'w> Linked<'w> {
         let (mut sections, mut functions, mut segments, mut exports) = (vec![], vec![], vec![], vec![]);
         for payload in Parser::new(0).parse_all(wasm) {
             let payload = payload?;
-            sections.extend(payload.as_section().map(|(_, section)| section.start));
+            sections.extend(payload.as_section().map(|(_, section)| section.start as usize));
             match payload {
                 Payload::ImportSection(imports) => {
                     for import in imports.into_imports() {
@@ -33,12 +35,12 @@ impl<'w> Linked<'w> {
                 }
                 Payload::ExportSection(section) => exports = section.into_iter().collect::<Result<_, _>>()?,
                 Payload::CodeSectionEntry(body) => {
-                    functions.push(body.get_operators_reader()?.original_position()..body.range().end - 1);
+                    functions.push(indices(body.get_operators_reader()?.original_position()..body.range().end - 1));
                     linked.bodies.push(body);
                 }
                 Payload::DataSection(section) => {
                     for segment in section {
-                        segments.push(segment.map(|segment| segment.range.end - segment.data.len())?);
+                        segments.push(segment.map(|segment| segment.range.end as usize - segment.data.len())?);
                     }
                 }
                 Payload::CustomSection(section) => match section.as_known() {

@@ -19,6 +19,7 @@ mod order;
 mod traps;
 
 use std::error::Error;
+use std::ops::Range;
 use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
@@ -47,6 +48,11 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// wasmparser counts offsets in 64 bits. Our files lie in memory, so they fit an index.
+fn indices(offsets: Range<u64>) -> Range<usize> {
+    offsets.start as usize..offsets.end as usize
 }
 
 fn bindgen(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {

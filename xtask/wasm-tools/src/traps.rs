@@ -10,6 +10,7 @@ use std::ops::Range;
 
 use wasmparser::{FunctionBody, Operator};
 
+use crate::indices;
 use crate::linked::Linked;
 
 pub(crate) fn shorten(wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
@@ -42,7 +43,7 @@ fn doomed(body: &FunctionBody<'_>) -> wasmparser::Result<Vec<Range<usize>>> {
     let (mut doomed, mut start) = (Vec::new(), None);
     for operator in body.get_operators_reader()?.into_iter_with_offsets() {
         match operator? {
-            (Unreachable, trap) => doomed.extend(start.take().map(|start| start..trap)),
+            (Unreachable, trap) => doomed.extend(start.take().map(|start| indices(start..trap))),
             (Block { .. } | Loop { .. } | If { .. } | Else | End, _)
             | (Br { .. } | BrIf { .. } | BrTable { .. } | Return | ReturnCall { .. } | ReturnCallIndirect { .. }, _) => {
                 start = None
