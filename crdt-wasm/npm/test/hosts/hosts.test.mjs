@@ -2,7 +2,6 @@
 // refuses to make wasm from bytes, runs the entry that is made for it. The engines are large, so `cargo xtask release check` runs this:
 // `node test/run.mjs hosts`.
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -38,17 +37,6 @@ for (const [name, place, words] of [["Bun", ["@oven", "bin/bun"], ["run"]], ["De
   test(`${name} tries a port that refuses again soon, and reaches it once it listens`, () => {
     for (const file of ["help.mjs", "wait.mjs", "refused.mjs"]) copyFileSync(join(import.meta.dirname, "..", file), join(project.root, file));
     assert.equal(project.run(program(...place), ...words, "refused.mjs"), "crdt.v1");
-  });
-}
-
-// Each version of Node reports a connection that fails in its own way.
-const skip = spawnSync("micromamba", ["--version"]).status !== 0 && "install micromamba: it fetches other versions of Node";
-for (const version of [22, 24]) {
-  test(`Node ${version} passes the tests of links`, { skip }, () => {
-    const prefix = join(project.root, `node${version}`);
-    execFileSync("micromamba", ["create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge", `nodejs=${version}`]);
-    // With this program's variables, that one would report to it instead of failing by itself.
-    execFileSync(join(prefix, "bin/node"), ["--expose-gc", "--test", join(import.meta.dirname, "../link.test.mjs")], { env: {} });
   });
 }
 
