@@ -33,13 +33,13 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     }
     let Some((first, rest)) = arguments.split_first() else { return native("table", arguments) };
     match (first.as_str(), rest) {
-        ("web", _) => bundled("workloads", &absolute(rest)),
-        ("tree", _) => bundled("tree", rest),
-        ("json", _) => bundled("json", &absolute(rest)),
+        ("web", _) => in_node("workloads", &absolute(rest)),
+        ("tree", _) => in_node("tree", rest),
+        ("json", _) => in_node("json", &absolute(rest)),
         ("journeys", _) => journeys(rest),
         ("server", _) => server(rest),
         ("traces", _) => native("traces", rest),
-        ("rich", []) => bundled("rich", &[]),
+        ("rich", []) => in_node("rich", &[]),
         ("scale", []) => scale(),
         ("gossip", _) => gossip(rest),
         ("parallel", []) => parallel(),
@@ -61,7 +61,7 @@ fn parallel() -> Outcome {
 fn journeys(arguments: &[String]) -> Outcome {
     let (options, trace): (Vec<String>, Vec<String>) =
         arguments.iter().cloned().partition(|argument| argument.starts_with("--"));
-    run::run(bundle("journeys", &absolute(&trace))?.args(options).env("CHROME", crate::web::chromium()?))?;
+    run::run(web("journeys", &absolute(&trace))?.args(options).env("CHROME", crate::web::chromium()?))?;
     figures::write()
 }
 
@@ -69,15 +69,8 @@ fn absolute(files: &[String]) -> Vec<String> {
     files.iter().flat_map(std::path::absolute).map(|file| file.display().to_string()).collect()
 }
 
-fn bundled(name: &str, arguments: &[String]) -> Outcome {
-    run::run(&mut bundle(name, arguments)?)
-}
-
-/// Builds the program in this folder of `benches/web`, and returns the command that runs it.
-fn bundle(name: &str, arguments: &[String]) -> Result<Command, Failure> {
-    let measure = web(&format!("node_modules/.cache/{name}.mjs"), arguments)?;
-    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", "bundle"]).env("BENCH", name))?;
-    Ok(measure)
+fn in_node(name: &str, arguments: &[String]) -> Outcome {
+    run::run(&mut web(name, arguments)?)
 }
 
 /// A program of the benches.
@@ -126,8 +119,8 @@ fn optimised_relay() -> Result<PathBuf, Failure> {
     Ok(run::target_dir().join("release").join(program))
 }
 
-/// The command that measures the browser package beside its peers.
-fn web(program: &str, arguments: &[String]) -> Result<Command, Failure> {
+/// The command that measures the package beside its peers, with the program in this folder of `benches/web`.
+fn web(name: &str, arguments: &[String]) -> Result<Command, Failure> {
     if let Some(missing) = wasm::missing() {
         return Err(Failure::new(missing));
     }
@@ -135,10 +128,10 @@ fn web(program: &str, arguments: &[String]) -> Result<Command, Failure> {
         return Err(Failure::new("the package is not built: `cargo xtask wasm`"));
     }
     let folder = run::root().join("benches").join("web");
-    let mut install = Command::new("npm");
-    run::run(install.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&folder))?;
-    let mut measure = Command::new("node");
-    measure.args(["--expose-gc", program]).args(arguments).current_dir(&folder);
+    wasm::install(&folder)?;
+
+    let mut measure = wasm::npm(&folder);
+    measure.args(["run", "--silent", "bench", "--"]).args(arguments).env("BENCH", name);
     Ok(measure)
 }
 
