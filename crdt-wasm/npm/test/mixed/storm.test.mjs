@@ -1,6 +1,6 @@
 // The storm after an upgrade: the last release's relay fills a folder, the move to PostgreSQL is cut short, and some clients stay old.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, test } from "node:test";
 
@@ -43,6 +43,16 @@ test(`a folder of ${RELEASE} keeps its promises under today's relay`, async (con
   const { cluster, history, relay } = await fill(context);
   await relay.start(CRDT_RELAY);
   context.diagnostic(await storm(cluster, history, old));
+});
+
+test(`today's program backs up a running relay of ${RELEASE}, and that release restores the backup`, async (context) => {
+  const [{ relay }, { relays: [spare] }] = [await fill(context), await makeCluster(context)];
+  const file = `${relay.config}.backup`;
+  await relay.start(old.relay);
+  assert.match((await documents(relay, "backup", file)).text, /^100 documents/);
+
+  execFileSync(old.relay, ["documents", "restore", file, "--config", spare.config]);
+  assert.match((await documents(spare, "backup", `${file}.again`)).text, /^100 documents/);
 });
 
 test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its promises`, async (context) => {
