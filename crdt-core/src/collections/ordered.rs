@@ -44,7 +44,7 @@ impl<T> Ordered<T> {
         Self { before: ManuallyDrop::new(None), last: OneOrMore::inline([item]) }
     }
 
-    // Every step through a set of dots calls this, `last_mut` or `only`, and Node 20 inlines no calls in wasm.
+    // Every step through a set of dots calls this, `last_mut` or `only`, and the build for size would not inline them.
     #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.last.is_empty()

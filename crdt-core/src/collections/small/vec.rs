@@ -138,7 +138,7 @@ impl<T: Clone, const N: usize> Clone for OneOrMore<T, N> {
 impl<T, const N: usize> Deref for OneOrMore<T, N> {
     type Target = [T];
 
-    // Nearly every step of a merge comes through here, and Node 20 inlines no calls in wasm.
+    // Nearly every step of a merge comes through here, and the build for size would not inline it.
     #[inline(always)]
     fn deref(&self) -> &[T] {
         match self {
