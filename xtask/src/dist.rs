@@ -15,7 +15,7 @@ use crate::wasm;
 const CRATES: [&str; 3] = ["crdt-core-derive", "crdt-core", "crdt-sync"];
 
 /// The two manifests of the npm package may differ only in these.
-const OWN_FIELDS: [&str; 5] = ["devDependencies", "files", "private", "publishConfig", "scripts"];
+const OWN_FIELDS: [&str; 6] = ["//", "devDependencies", "files", "private", "publishConfig", "scripts"];
 
 pub(crate) fn dist(arguments: &[String]) -> Outcome {
     match arguments {

@@ -107,14 +107,14 @@ impl<T, const N: usize> OneOrMore<T, N> {
         self.spill().drain(range)
     }
 
-    pub fn retain_mut(&mut self, mut keeps: impl FnMut(&mut T) -> bool) {
+    pub fn retain(&mut self, mut keeps: impl FnMut(&T) -> bool) {
         match self {
             One(item) => {
                 if !keeps(item) {
                     *self = Self::new();
                 }
             }
-            More(items) => items.retain_mut(keeps),
+            More(items) => items.retain(keeps),
         }
     }
 }
