@@ -18,7 +18,11 @@ const callbacks = (url) => `[hook]\nurl = "${url}/hook"\n[webhook]\nurl = "${url
 /** Admits everybody, and notes the paths that it is asked for. It refuses to be a proxy. */
 async function listen(context, server) {
   const heard = [];
-  server.on("request", (request, response) => request.resume().on("end", () => (heard.push(request.url), response.end('{"access":"write"}'))));
+  server.on("request", (request, response) => {
+    // A proxy gets plain HTTP with the whole URL.
+    response.statusCode = request.url.startsWith("/") ? 200 : 502;
+    request.resume().on("end", () => (heard.push(request.url), response.end('{"access":"write"}')));
+  });
   server.on("connect", (request, socket) => (heard.push(request.method), socket.end("HTTP/1.1 502 Bad Gateway\r\n\r\n")));
   context.after(() => server.close().closeAllConnections());
   await once(server.listen(0, "127.0.0.1"), "listening");
