@@ -36,7 +36,13 @@ fn reserve_of(store: &Path) -> PathBuf {
 pub(crate) fn keep_reserve(store: &Path) {
     let Ok(reserve) = open_reserve(store) else { return };
     let Ok(before) = reserve.metadata().map(|about| about.len()) else { return };
-    if fill(&reserve, RESERVE_BYTES.saturating_sub(before)).is_err() {
+    let missing = RESERVE_BYTES.saturating_sub(before);
+
+    // Ask first: cutting a failed attempt back would also cut what a command in another process has just refilled.
+    if missing == 0 || fs4::available_space(reserve_of(store)).is_ok_and(|free| free < missing) {
+        return;
+    }
+    if fill(&reserve, missing).is_err() {
         let _ = reserve.set_len(before);
     }
 }
