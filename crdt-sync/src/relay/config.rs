@@ -94,7 +94,7 @@ pub struct RelayConfig {
     /// a relay on a loopback address, without a configuration file, a database or any rule of access, serves the programs
     /// and pages of its own computer.
     pub others: Option<bool>,
-    /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
+    /// Whether a name in `documents` that ends with `*` stands for all names that begin like it.
     /// Default: false. A table with `*` in its name then gets a warning, and is refused if it seems to guard documents that are
     /// open. To accept it as one document's name, write `wildcards = false` in the text that you [parse](Self::parse).
     pub wildcards: bool,

@@ -142,7 +142,7 @@ async fn claims_are_read_as_rfc_7519_has_them() {
         let folder = tempfile::tempdir().unwrap();
         let lines = format!("[signed_tokens]\nalgorithm = 'HS256'\nkey = '{}'\n{setting}", key.path().display());
         let running = relay(folder.path(), &lines).await;
-        (claims["exp"], claims["documents"], claims["access"]) = (json!(IN_2500), json!("*"), json!("read"));
+        (claims["exp"], claims["all"], claims["access"]) = (json!(IN_2500), json!(true), json!("read"));
         assert_eq!(answer(&running.address, None, Some(&sign(&claims))).await, expected, "{setting} {claims}");
     }
 }

@@ -155,7 +155,7 @@ async fn a_signed_token_with_a_time_in_milliseconds_opens_and_lists_nothing() {
     for (nbf, exp, is_valid) in
         [(in_2001, in_2096, true), (in_2001, 1e3 * in_2001, false), (1e3 * in_2001, in_2096, false), (0.0, 9e15, false)]
     {
-        let token = sign(&json!({ "nbf": nbf, "exp": exp, "documents": "*", "access": "write" }));
+        let token = sign(&json!({ "nbf": nbf, "exp": exp, "all": true, "access": "write" }));
         assert_eq!(answer(&running.address, None, Some(&token)).await, if is_valid { ENTERS } else { REFUSED });
         let (list, read) = (get("documents", &token).await, get("documents/a", &token).await);
         assert!(list.starts_with(if is_valid { "HTTP/1.1 200" } else { "HTTP/1.1 401" }), "{list}");
@@ -204,7 +204,7 @@ async fn a_secret_works_as_a_value_and_behind_a_byte_order_mark() {
     let (folder, file) = (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new().unwrap());
     std::fs::write(&file, format!("\u{feff}{SECRET}\r\n")).unwrap();
     let config = super::operator::configure(folder.path(), "others = false\nsigned_tokens.algorithm = 'HS256'");
-    let token = sign(&json!({ "exp": 4e9, "documents": "*", "access": "write" }));
+    let token = sign(&json!({ "exp": 4e9, "all": true, "access": "write" }));
     for (name, value) in [("SECRET", SECRET), ("KEY", file.path().to_str().unwrap())] {
         let program = Program::start_with(&config, |command| {
             _ = command.env(format!("CRDT_RELAY__SIGNED_TOKENS__{name}"), value)

@@ -564,7 +564,7 @@ async fn the_default_log_and_the_metrics_say_why_nobody_gets_through() {
         peer.local_addr().unwrap()
     );
     let program = Program::start(&configure(folder.path(), &lines));
-    let token = sign(&serde_json::json!({ "exp": 1e10, "aud": "billing", "documents": "*", "access": "read" }));
+    let token = sign(&serde_json::json!({ "exp": 1e10, "aud": "billing", "all": true, "access": "read" }));
     assert_eq!(answer(&program.address, None, Some(&token)).await, 4001);
     assert_eq!(answer(&program.address, Some(("origin", "https://other.example")), None).await, 403);
     let client = entered(&program.address, Some("sesame"), "a").await;

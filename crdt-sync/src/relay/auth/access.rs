@@ -41,6 +41,23 @@ impl Access {
     }
 }
 
+/// A user or a document, as the application names it. The id from its database is often a number.
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "`user` must be a text or a number")]
+pub(super) enum Name {
+    Text(String),
+    Number(serde_json::Number),
+}
+
+impl From<Name> for String {
+    fn from(name: Name) -> Self {
+        match name {
+            Name::Text(text) => text,
+            Name::Number(number) => number.to_string(),
+        }
+    }
+}
+
 /// What somebody may do in one document, and for how long.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Pass {
@@ -109,7 +126,6 @@ pub(crate) fn is_in_milliseconds(time: f64) -> bool {
 pub(crate) struct Rules {
     documents: HashMap<ScopeId, (String, DocumentAccess)>,
     prefixes: Vec<(String, DocumentAccess)>,
-    wildcards: bool,
     /// Whether unlisted documents are open to all clients, and whether they are to local ones.
     others: bool,
     others_if_local: bool,
@@ -132,10 +148,13 @@ impl Rules {
         Ok(Self {
             documents: config.documents.iter().map(named).collect(),
             prefixes: config.prefixes().map(|(prefix, access)| (prefix.to_owned(), access.clone())).collect(),
-            wildcards: config.wildcards,
             others: config.others == Some(true),
             others_if_local: config.allows_others(),
-            signed: config.signed_tokens.as_ref().map(Signed::new).transpose()?,
+            signed: config
+                .signed_tokens
+                .as_ref()
+                .map(|tokens| Signed::new(tokens, config.engine.is_none()))
+                .transpose()?,
             hook: config.hook.as_ref().map(Hook::new).transpose()?,
             servers: config.servers.clone(),
             rechecks: Semaphore::new(RECHECKS_MAX),
@@ -156,12 +175,11 @@ impl Rules {
             .map(|(_, access)| access)
     }
 
-    /// Returns true if a token opens all documents with this prefix, and so may list them. Without `wildcards`, a
-    /// signed token has to open every document.
+    /// Returns true if a token opens all documents with this prefix, and so may list them.
     pub(crate) fn may_list(&self, prefix: &str, token: &str) -> bool {
         self.servers.contain(token)
             || self.prefix_tables(Some(prefix)).any(|access| access.of(token).is_some())
-            || self.signed.as_ref().is_some_and(|signed| signed.covers(token, self.wildcards.then_some(prefix)))
+            || self.signed.as_ref().is_some_and(|signed| signed.covers(token, prefix))
     }
 
     /// Decides about access without the hook, or says that the hook has to be asked.
@@ -177,9 +195,9 @@ impl Rules {
             return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
 
-        // The client may have supplied the name, and a document's id is derived from its name. So wildcards match a
+        // The client may have supplied the name, and a document's id is derived from its name. So prefixes match a
         // name only if it gives the id of this document.
-        let name = self.name_of(document).or(name).filter(|name| self.wildcards && ScopeId::named(name) == document);
+        let name = self.name_of(document).or(name).filter(|name| ScopeId::named(name) == document);
 
         // `listed` is what the document's own table permits. A document without a table is open if the setting `others`
         // allows that.
@@ -229,6 +247,12 @@ impl Rules {
             // Beside a hook, most of these are tokens of another kind.
             Some(Err(Unfit::Invalid(why))) if self.hook.is_some() => debug!(why, "signed token refused"),
             Some(Err(Unfit::Invalid(why))) => info!(why, "signed token refused"),
+            Some(Err(Unfit::Pattern)) => {
+                info!(why = %CloseReason::PATTERN, "signed token refused");
+                if self.hook.is_none() {
+                    return Verdict::Known(Err(CloseReason::PATTERN));
+                }
+            }
             Some(Err(Unfit::OtherDocument)) | None => {}
         }
         if self.hook.is_some() { Verdict::AskHook } else { Verdict::Known(Err(CloseReason::UNAUTHORIZED)) }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
-use super::access::{Access, Pass, is_in_milliseconds, moment};
+use super::access::{Access, Name, Pass, is_in_milliseconds, moment};
 use super::agent::Agent;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{RelayConfigError, RelayHook};
@@ -54,16 +54,9 @@ fn as_text<S: serde::Serializer>(scope: &ScopeId, to: S) -> Result<S::Ok, S::Err
 #[derive(Deserialize)]
 struct Answer {
     access: Answered,
-    user: Option<User>,
+    user: Option<Name>,
     /// Seconds since 1970.
     expires: Option<f64>,
-}
-
-#[derive(Deserialize)]
-#[serde(untagged, expecting = "`user` must be a text or a number")]
-enum User {
-    Name(String),
-    Number(serde_json::Number),
 }
 
 #[derive(Deserialize)]
@@ -133,13 +126,9 @@ fn post_question(agent: &Agent, url: &str, question: &Question) -> Result<Result
         return Err("`expires` must be in seconds since 1970, not in milliseconds".to_owned());
     }
 
-    let user = answer.user.map(|user| match user {
-        User::Name(name) => name,
-        User::Number(number) => number.to_string(),
-    });
     Ok(Ok(Pass {
         access,
-        user,
+        user: answer.user.map(String::from),
         name: None,
         by_prefix: false,
         until: answer.expires.and_then(moment),

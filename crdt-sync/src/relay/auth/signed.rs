@@ -9,8 +9,10 @@ use jsonwebtoken::signature::{Error as SignatureError, Verifier};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation, decode, decode_header};
 use ring::{hmac, signature};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value as Json};
 
-use super::access::{Access, Pass, is_in_milliseconds, moment};
+use super::access::{Access, Name, Pass, is_in_milliseconds, moment};
 use super::keys::{self, Key};
 use crate::relay::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
 use crate::types::ScopeId;
@@ -22,40 +24,81 @@ const LEEWAY: Duration = Duration::from_secs(30);
 pub(crate) struct Signed {
     keys: Vec<Key>,
     validation: Validation,
+    /// Whether the relay learns the names of its documents, without which a prefix can't be enforced.
+    knows_names: bool,
 }
 
 /// What such a token says.
+///
+/// Applications sign names that their users have chosen. So no character in a name has a meaning, and whatever opens
+/// more than one document has a claim of its own.
 #[derive(Deserialize)]
+#[serde(try_from = "Map<String, Json>")]
 struct Claims {
     exp: f64,
     nbf: Option<f64>,
     sub: Option<String>,
-    documents: Names,
+    documents: Vec<String>,
+    /// None of them is empty.
+    prefixes: Vec<String>,
+    all: bool,
     access: Access,
 }
 
-#[derive(Deserialize)]
-#[serde(untagged, expecting = "expected the name of a document, or a list of names")]
-enum Names {
-    One(String),
-    More(Vec<String>),
+impl TryFrom<Map<String, Json>> for Claims {
+    type Error = String;
+
+    fn try_from(claims: Map<String, Json>) -> Result<Self, String> {
+        let documents: Option<OneOrMore<Name>> = claim(&claims, "documents", "a text, a number, or a list of those")?;
+        let prefixes: Option<OneOrMore<String>> = claim(&claims, "prefixes", "a text, or a list of texts")?;
+        let all: Option<bool> = claim(&claims, "all", "true or false")?;
+        if documents.is_none() && prefixes.is_none() && all.is_none() {
+            return Err("a token needs one of the claims `documents`, `prefixes` and `all`".to_owned());
+        }
+
+        let prefixes = prefixes.map(Vec::from).unwrap_or_default();
+        if prefixes.iter().any(String::is_empty) {
+            return Err("the claim `prefixes` has an empty text: to open every document, sign `all: true`".to_owned());
+        }
+
+        let sub: Option<Name> = claim(&claims, "sub", "a text or a number")?;
+        Ok(Self {
+            exp: claim(&claims, "exp", "a number of seconds")?,
+            nbf: claim(&claims, "nbf", "a number of seconds")?,
+            sub: sub.map(String::from),
+            documents: documents.into_iter().flat_map(Vec::from).map(String::from).collect(),
+            prefixes,
+            all: all.unwrap_or(false),
+            access: claim(&claims, "access", "\"read\" or \"write\"")?,
+        })
+    }
 }
 
-impl Names {
-    fn all(&self) -> &[String] {
-        match self {
-            Self::One(name) => std::slice::from_ref(name),
-            Self::More(names) => names,
+/// Reads one claim. A missing one counts as `null`. Unlike those of serde, the error names the claim.
+fn claim<T: DeserializeOwned>(claims: &Map<String, Json>, name: &str, expected: &str) -> Result<T, String> {
+    T::deserialize(claims.get(name).unwrap_or(&Json::Null))
+        .map_err(|_| format!("the claim `{name}` must be {expected}"))
+}
+
+impl Claims {
+    fn has_prefix_of(&self, name: &str) -> bool {
+        self.prefixes.iter().any(|prefix| name.starts_with(prefix))
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum OneOrMore<T> {
+    One(T),
+    More(Vec<T>),
+}
+
+impl<T> From<OneOrMore<T>> for Vec<T> {
+    fn from(given: OneOrMore<T>) -> Self {
+        match given {
+            OneOrMore::One(one) => vec![one],
+            OneOrMore::More(more) => more,
         }
-    }
-
-    /// The one that opens a document. `*` stands for every document.
-    fn find(&self, document: ScopeId) -> Option<&str> {
-        self.all().iter().map(String::as_str).find(|name| *name == "*" || ScopeId::named(name) == document)
-    }
-
-    fn have_prefix_of(&self, name: &str) -> bool {
-        self.all().iter().filter_map(|pattern| pattern.strip_suffix('*')).any(|prefix| name.starts_with(prefix))
     }
 }
 
@@ -69,13 +112,15 @@ pub(crate) enum Unfit {
     Milliseconds,
     /// It is whole and names other documents.
     OtherDocument,
+    /// The same, and one of those names ends with `*`, as if that were a pattern.
+    Pattern,
     Invalid(String),
 }
 
 impl Signed {
     /// Loads the keys, from the setting `secret` or else from the file `key`, and sets up the checks of algorithm,
     /// expiry, audience and issuer. Fails if the keys can't be used.
-    pub(crate) fn new(config: &SignedTokens) -> Result<Self, RelayConfigError> {
+    pub(crate) fn new(config: &SignedTokens, knows_names: bool) -> Result<Self, RelayConfigError> {
         install_ring();
         let mut keys = Vec::new();
         for secret in config.secret.iter() {
@@ -105,19 +150,23 @@ impl Signed {
             validation.set_issuer(&[issuer]);
             validation.required_spec_claims.insert("iss".to_owned());
         }
-        Ok(Self { keys, validation })
+        Ok(Self { keys, validation, knows_names })
     }
 
-    /// Verifies a token, and returns what it permits in `document`. A wildcard in the token counts only if the
-    /// document's `name` is given.
+    /// Verifies a token, and returns what it permits in `document`. A prefix counts only if the document's `name` is
+    /// given.
     pub(crate) fn read(&self, token: &str, document: ScopeId, name: Option<&str>) -> Result<Pass, Unfit> {
         let claims = self.verify(token)?;
-        let exact = claims.documents.find(document);
-        let name = exact.or(name.filter(|name| claims.documents.have_prefix_of(name))).ok_or(Unfit::OtherDocument)?;
+        let listed = claims.documents.iter().find(|listed| ScopeId::named(listed) == document);
+        let (name, by_prefix) = match (listed, name) {
+            (Some(listed), _) => (Some(listed.clone()), false),
+            // A token for all documents does not tell this one's name.
+            _ if claims.all => (None, false),
+            (None, Some(name)) if claims.has_prefix_of(name) => (Some(name.to_owned()), true),
+            _ if claims.documents.iter().any(|listed| listed.ends_with('*')) => return Err(Unfit::Pattern),
+            _ => return Err(Unfit::OtherDocument),
+        };
 
-        // A token for all documents does not tell this one's name.
-        let name = (name != "*").then(|| name.to_owned());
-        let by_prefix = exact.is_none();
         let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));
         Ok(Pass {
             access: claims.access,
@@ -132,8 +181,8 @@ impl Signed {
     }
 
     /// Whether a token opens all documents, or all with this prefix.
-    pub(crate) fn covers(&self, token: &str, prefix: Option<&str>) -> bool {
-        self.verify(token).is_ok_and(|claims| claims.documents.have_prefix_of(prefix.unwrap_or_default()))
+    pub(crate) fn covers(&self, token: &str, prefix: &str) -> bool {
+        self.verify(token).is_ok_and(|claims| claims.all || claims.has_prefix_of(prefix))
     }
 
     /// Returns the claims of a token whose signature is good, and which is valid now.
@@ -148,6 +197,10 @@ impl Signed {
         }
         if claims.nbf.and_then(moment).is_some_and(|start| time_until(start) > LEEWAY) {
             return Err(Unfit::Early);
+        }
+        if !self.knows_names && !claims.prefixes.is_empty() {
+            let why = "the claim `prefixes` needs the names of documents, which [engine] does not carry";
+            return Err(Unfit::Invalid(why.to_owned()));
         }
         Ok(claims)
     }
@@ -275,7 +328,10 @@ gwIDAQAB
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("key");
         std::fs::write(&file, key).unwrap();
-        Signed::new(&SignedTokens { algorithm, key: file, secret: Default::default(), audience: None, issuer: None })
+        Signed::new(
+            &SignedTokens { algorithm, key: file, secret: Default::default(), audience: None, issuer: None },
+            true,
+        )
     }
 
     #[test]
@@ -329,22 +385,72 @@ gwIDAQAB
         let checks = signed(TokenAlgorithm::HS256, SECRET).unwrap();
         let read =
             |claims: &str| checks.read(&token("HS256", claims, by_secret(SECRET)), ScopeId::named("board"), None);
-        assert!(read(r#"{"exp":253402300799,"documents":"*","access":"write"}"#).is_ok());
-        assert_eq!(read(r#"{"exp":1000000000,"documents":"*","access":"write"}"#), Err(Unfit::Expired));
+        assert!(read(r#"{"exp":253402300799,"all":true,"access":"write"}"#).is_ok());
+        assert_eq!(read(r#"{"exp":1000000000,"all":true,"access":"write"}"#), Err(Unfit::Expired));
 
         let unfit = [
-            r#"{"documents":"*","access":"write"}"#,
+            r#"{"all":true,"access":"write"}"#,
             r#"{"exp":253402300799,"access":"write"}"#,
-            r#"{"exp":253402300799,"documents":"*"}"#,
-            r#"{"exp":"253402300799","documents":"*","access":"write"}"#,
+            r#"{"exp":253402300799,"all":true}"#,
+            r#"{"exp":"253402300799","all":true,"access":"write"}"#,
         ];
 
         for claims in unfit {
             assert_matches!(read(claims), Err(Unfit::Invalid(_)), "{claims}");
         }
 
-        let unsigned = token("none", r#"{"exp":253402300799,"documents":"*","access":"write"}"#, |_| Vec::new());
+        let unsigned = token("none", r#"{"exp":253402300799,"all":true,"access":"write"}"#, |_| Vec::new());
         assert_matches!(checks.read(&unsigned, ScopeId::named("board"), None), Err(Unfit::Invalid(_)));
+    }
+
+    /// What a token with these claims, beside `exp` and `access`, permits in the document of this name.
+    fn read_with(checks: &Signed, claims: &str, name: &str) -> Result<Pass, Unfit> {
+        let claims = format!(r#"{{"exp":{IN_9999},"access":"write",{claims}}}"#);
+        checks.read(&token("HS256", &claims, by_secret(SECRET)), ScopeId::named(name), Some(name))
+    }
+
+    /// A user called a page `*`, and the token for it opened every document.
+    #[test]
+    fn only_a_claim_of_its_own_opens_more_than_the_names_of_a_token() {
+        let checks = signed(TokenAlgorithm::HS256, SECRET).unwrap();
+        let names = ["*", "team/*", "team/a", "payroll"];
+        for (claims, expected) in [
+            (r#""documents":"*""#, &["*"][..]),
+            (r#""documents":["recipes","*","team/*"]"#, &["*", "team/*"]),
+            (r#""prefixes":"team/""#, &["team/*", "team/a"]),
+            (r#""prefixes":["*"],"documents":"payroll""#, &["*", "payroll"]),
+            (r#""prefixes":["team/",""]"#, &[]),
+            (r#""all":false"#, &[]),
+            (r#""all":true"#, &names),
+            (r#""all":true,"documents":"*""#, &names),
+        ] {
+            let opened = Vec::from_iter(names.into_iter().filter(|name| read_with(&checks, claims, name).is_ok()));
+            assert_eq!(opened, expected, "{claims}");
+        }
+
+        let with_engine = Signed { knows_names: false, ..checks };
+        assert_matches!(read_with(&with_engine, r#""prefixes":"team/""#, "team/a"), Err(Unfit::Invalid(_)));
+    }
+
+    #[test]
+    fn a_user_and_a_document_may_be_numbers_and_an_error_names_its_claim() {
+        let checks = signed(TokenAlgorithm::HS256, SECRET).unwrap();
+        for claims in [r#""sub":42,"documents":17"#, r#""sub":42,"documents":["board",17]"#] {
+            let pass = read_with(&checks, claims, "17").unwrap();
+            assert_eq!((pass.user.as_deref(), pass.name.as_deref()), (Some("42"), Some("17")));
+        }
+
+        for (claims, named) in [
+            (r#""all":true,"sub":{"id":42}"#, "`sub`"),
+            (r#""all":true,"nbf":"now""#, "`nbf`"),
+            (r#""all":"true""#, "`all`"),
+            (r#""documents":[null]"#, "`documents`"),
+            (r#""prefixes":[1]"#, "`prefixes`"),
+            (r#""prefixes":"""#, "`prefixes`"),
+            (r#""document":"17""#, "`documents`, `prefixes` and `all`"),
+        ] {
+            assert_matches!(read_with(&checks, claims, "17"), Err(Unfit::Invalid(why)) if why.contains(named));
+        }
     }
 
     #[test]

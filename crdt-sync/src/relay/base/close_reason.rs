@@ -24,6 +24,11 @@ impl CloseReason {
         Self::new(NOT_LET_IN, "unauthorized", "this token does not open this document");
     pub(crate) const MILLISECONDS: Self =
         Self::new(NOT_LET_IN, "unauthorized", "`exp` and `nbf` of a token must be in seconds, not in milliseconds");
+    pub(crate) const PATTERN: Self = Self::new(
+        NOT_LET_IN,
+        "unauthorized",
+        "`*` in the claim `documents` is part of a name: to open more, sign `prefixes` or `all: true`",
+    );
     /// Only a recheck tells this from [`UNAUTHORIZED`](Self::UNAUTHORIZED).
     pub(crate) const HOOK_NOT_FOUND: Self = Self::new(NOT_LET_IN, "unauthorized", "the access hook has answered 404");
     pub(crate) const DELETED: Self = Self::new(NOT_LET_IN, "deleted", crate::drive::core::refusal::DELETED);

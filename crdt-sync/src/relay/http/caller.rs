@@ -93,7 +93,7 @@ impl<'r> Caller<'r> {
 
     pub(super) async fn for_prefix(&self, prefix: &str) -> Result<(), Reply> {
         let may = self.is_admin() || self.token.is_some_and(|token| self.settings.rules.may_list(prefix, token));
-        self.require(may, "that opens all documents with this prefix").await
+        self.require(may, "that opens all documents with this prefix, as by the claim `prefixes` or `all`").await
     }
 
     /// Checks what the caller may do in a document. Only an admin may address one by its id alone.

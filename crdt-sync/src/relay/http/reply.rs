@@ -150,7 +150,11 @@ impl From<CloseReason> for Reply {
     fn from(refusal: CloseReason) -> Self {
         let status = match refusal {
             CloseReason::DELETED => 410,
-            CloseReason::UNAUTHORIZED | CloseReason::EXPIRED | CloseReason::EARLY | CloseReason::MILLISECONDS => 401,
+            CloseReason::UNAUTHORIZED
+            | CloseReason::EXPIRED
+            | CloseReason::EARLY
+            | CloseReason::MILLISECONDS
+            | CloseReason::PATTERN => 401,
             _ if refusal.why.starts_with("address_") || refusal.why.starts_with("token_") => 429,
             _ => 503,
         };

@@ -50,7 +50,7 @@ test("a valid token is answered while wrong ones from its address still wait", a
 test("those who have signed in do not share the limits of their address", async (context) => {
   const limits = "limits.address = { documents_max = 2, new_documents_per_minute = 2 }\n";
   const relay = await startApi(context, `${limits}${API}${SIGNED}[documents.listed]\ntokens = "a long listed token"\n`);
-  const as = (sub, iat) => ({ token: sign("*", "write", { sub, iat }) });
+  const as = (sub, iat) => ({ token: sign({ all: true }, "write", { sub, iat }) });
   const made = async (options) => (await times(3, (at) => relay.count(`${options(0).token.slice(-9)} ${at}`, options(at)))).map(({ status }) => status).sort();
   for (const user of ["ada", "bob"]) assert.deepEqual(await made((at) => as(user, at)), [200, 200, 429]);
   assert.deepEqual(await made(() => ({ token: ADMIN })), [200, 200, 200]);

@@ -36,7 +36,7 @@ function raw(context, relay) {
 
 test("the configuration of an earlier release has no API and no prefixes", async (context) => {
   const relay = await startApi(context, TEAM + SIGNED);
-  assert.equal((await relay.get("a", as(sign("*")))).code, "no_api");
+  assert.equal((await relay.get("a", as(sign({ all: true })))).code, "no_api");
   assert.equal((await fetch(`${relay.http}/admin`)).status, 404);
   for (const token of ["of the team", sign("team/*")]) assert.deepEqual([await enters(relay, "team/a", token), await enters(relay, "team/*", token)], [false, true]);
 });
@@ -48,13 +48,14 @@ test("each token may do what the manual says", async (context) => {
   for (const [token, ...expected] of [
     [null, 401, 401, 401, 401, 401, 401, 401],
     ["wrong", 401, 401, 401, 401, 401, 401, 401],
-    [sign("*", "write", { exp: 1 }), 401, 401, 401, 401, 401, 401, 401],
+    [sign({ all: true }, "write", { exp: 1 }), 401, 401, 401, 401, 401, 401, 401],
     ["of one", 200, 401, 401, 401, 401, 200, 403],
     ["of the team", ...prefixed, 200, 403],
-    [sign(["other", "team/*"]), ...prefixed, 200, 403],
+    [sign({ documents: "other", prefixes: ["team/"] }), ...prefixed, 200, 403],
+    [sign(["*", "team/*"]), 401, 401, 401, 401, 401, 401, 401],
     ["of guests", ...prefixed, 403, 403],
-    [sign("team/*", "read"), ...prefixed, 403, 403],
-    [sign("*"), 200, 200, 200, 200, 200, 200, 403],
+    [sign({ prefixes: "team/" }, "read"), ...prefixed, 403, 403],
+    [sign({ all: true }), 200, 200, 200, 200, 200, 200, 403],
     ["a word that only servers know", 200, 200, 200, 200, 200, 200, 403],
   ]) {
     const answers = await Promise.all([
@@ -67,7 +68,7 @@ test("each token may do what the manual says", async (context) => {
     ]);
     assert.deepEqual(answers.map(({ status }) => status), [...expected, 401, 401, 401], `${token}`);
   }
-  for (const token of ["of the team", sign("team/*")]) assert.deepEqual([await enters(relay, "team/new", token), await enters(relay, "teams", token)], [true, false]);
+  for (const token of ["of the team", sign({ prefixes: "team/" })]) assert.deepEqual([await enters(relay, "team/new", token), await enters(relay, "teams", token)], [true, false]);
   assert.equal(await enters(relay, "teams", ADMIN), false);
 
   writeFileSync(relay.config, readFileSync(relay.config, "utf8").replace("of the team", "a new one"));
@@ -75,12 +76,25 @@ test("each token may do what the manual says", async (context) => {
   await until(async () => (await relay.call("GET", "status")).clients[0].writers === 1, "only the signed token stays");
 });
 
+test("a token for a page named * opens and lists no other, and its refusal names the claims that would", async (context) => {
+  const relay = await startApi(context, API + SIGNED);
+  await relay.count("payroll");
+  for (const token of [sign("*"), sign(["recipes", "*"])]) {
+    assert.equal((await relay.count("*", as(token))).status, 200);
+    for (const { status, detail } of [await relay.get("payroll", as(token)), await relay.call("GET", "documents", as(token))]) {
+      assert.equal(status, 401);
+      assert.match(detail, /`prefixes` or `all/);
+    }
+    assert.equal(await enters(relay, "payroll", token), false);
+  }
+});
+
 test("a prefix does not open a document whose name is unknown", async (context) => {
-  const relay = await startApi(context, `wildcards = true\n${API}${SIGNED}`);
+  const relay = await startApi(context, API + SIGNED);
   await relay.count("1758ef6c5eee832cad48b2f29a7a5c9e", { query: { by: "id" } });
   const read = async (token) => (await relay.get("board-1", as(token))).status;
   assert.deepEqual(await relay.names(), [null]);
-  assert.deepEqual([await read(sign("board-*")), await read(ADMIN), await read(sign("board-*"))], [401, 200, 200]);
+  assert.deepEqual([await read(sign({ prefixes: "board-" })), await read(ADMIN), await read(sign({ prefixes: "board-" }))], [401, 200, 200]);
   await until(async () => (await relay.names())[0] === "board-1");
 });
 

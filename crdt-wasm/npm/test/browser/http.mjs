@@ -73,8 +73,10 @@ export function conform(method, path, { status, headers }, body) {
   if (schema) assert.deepEqual(Object.keys(body).filter((key) => schema.required.includes(key) || !schema.properties[key]).sort(), schema.required.toSorted());
 }
 
-export function sign(documents, access = "write", more = {}) {
-  const text = [{ alg: "HS256" }, { exp: 4e9, documents, access, ...more }].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+/** `opens` is a name, a list of names, or claims such as `{ all: true }`. */
+export function sign(opens, access = "write", more = {}) {
+  const claims = opens.constructor === Object ? opens : { documents: opens };
+  const text = [{ alg: "HS256" }, { exp: 4e9, ...claims, access, ...more }].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
   return `${text}.${createHmac("sha256", KEY).update(text).digest("base64url")}`;
 }
 

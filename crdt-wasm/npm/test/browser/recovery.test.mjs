@@ -44,7 +44,7 @@ test("an edit moves on from a frozen relay, on a shared socket and on a plain on
     const [doc, sockets] = [createDoc({ schema, documentId }), []];
     context.after(() => doc.dispose());
     const open = (_, protocols) => sockets[sockets.push(new WebSocket(relayOf(sockets.length).url, protocols)) - 1];
-    doc.connect(webSocket("ws://balancer", { open, share, token: sign("*", access) }));
+    doc.connect(webSocket("ws://balancer", { open, share, token: sign({ all: true }, access) }));
     return { doc, sockets };
   };
   const writers = [true, false].map((share) => enter(`moves ${share}`, (count) => (count === 0 ? frozen : next), share));
@@ -142,7 +142,7 @@ test("the reason of a close stands in the status until the relay is reached agai
 test("a deleted document is told from a wrong token, and is not dialled again", async (context) => {
   const relay = await startApi(context, API + SIGNED);
   let asked = 0;
-  const docs = [true, false].map((share) => relay.client("gone", schema, { share, token: () => (asked++, sign("*")) }).doc);
+  const docs = [true, false].map((share) => relay.client("gone", schema, { share, token: () => (asked++, sign({ all: true })) }).doc);
   await Promise.all(docs.map((doc) => is(doc, "synced")));
   await relay.delete("gone");
   let wrong = 0;
@@ -182,11 +182,11 @@ test("the manual's recipe exports and discards edits that are refused for good",
   const [, recipe] = guide("documents.md").match(/```javascript\n([^]*?)```/);
   const rescue = new (async () => {}).constructor("documents", "schema", "documentId", "copyOf", `${recipe} return { json, copy };`);
   const relay = await startApi(context, API + SIGNED);
-  const tokens = { deleted: sign("*"), revoked: "wrong", reads: sign("*", "read") };
-  const documents = await openDocuments({ store: memoryStore(), server: (id) => webSocket(relay.url, { token: () => tokens[id] ?? sign("*") }) });
+  const tokens = { deleted: sign({ all: true }), revoked: "wrong", reads: sign({ all: true }, "read") };
+  const documents = await openDocuments({ store: memoryStore(), server: (id) => webSocket(relay.url, { token: () => tokens[id] ?? sign({ all: true }) }) });
   context.after(() => documents.dispose());
   for (const documentId of Object.keys(tokens)) {
-    const colleague = relay.client(documentId, schema, { token: sign("*") }).doc;
+    const colleague = relay.client(documentId, schema, { token: sign({ all: true }) }).doc;
     colleague.root.body.update("theirs");
     await is(colleague, "synced");
     if (documentId === "deleted") await relay.delete(documentId);
@@ -198,7 +198,7 @@ test("the manual's recipe exports and discards edits that are refused for good",
 
     const { json, copy } = await rescue(documents, schema, documentId, copyOf);
     await copy.whenSynced();
-    const { doc: reader } = relay.client(copy.doc.documentId, schema, { token: sign("*") });
+    const { doc: reader } = relay.client(copy.doc.documentId, schema, { token: sign({ all: true }) });
     await is(reader, "synced");
     assert.deepEqual([JSON.parse(json), reader.snapshot()], [{ body: "mine" }, { body: "mine" }]);
   }
