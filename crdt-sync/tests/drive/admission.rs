@@ -39,7 +39,7 @@ async fn a_reload_that_has_lost_lines_opens_no_document() {
         let running = relay(folder.path(), &format!("{closed}\n[documents.'team/b']\ntokens = 'sesame'")).await;
         for (rest, is_taken) in [
             ("", false),
-            ("[documents.'team/b']", false),
+            ("[documents.'team/b']", true),
             ("[documents.a]\ntokens = 'one'", true),
             ("# a comment", false),
         ] {

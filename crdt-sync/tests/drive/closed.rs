@@ -52,6 +52,24 @@ async fn taking_out_the_last_token_closes_a_document() {
     }
 }
 
+/// An operator put `#` before the tokens of a document to shut everybody out, and so published it.
+#[tokio::test]
+async fn a_table_opens_its_document_only_by_a_word_that_says_so() {
+    for others in ["", "others = false", "others = true"] {
+        for (line, expected) in [("# tokens = ['sesame']", REFUSED), ("open = false", REFUSED), ("open = true", ENTERS)]
+        {
+            let (folder, lines) = (tempfile::tempdir().unwrap(), format!("{others}\n[documents.'team/b']\n{line}"));
+            let running = relay(folder.path(), &lines).await;
+            assert_eq!(answer(&running.address, None, None).await, expected, "{lines}");
+            assert_eq!(check_with(&lines, &[]).1.contains("`open = true`"), expected == REFUSED, "{lines}");
+        }
+    }
+
+    for list in ["tokens", "readers"] {
+        assert!(check(&format!("[documents.a]\nopen = true\n{list} = '{SECRET}'")).unwrap_err().contains("`open`"));
+    }
+}
+
 /// With its defaults, nginx adds no header, and names the relay's own address as the host. So it looks like this client.
 #[tokio::test]
 async fn a_relay_that_was_set_up_admits_local_strangers_only_if_told_to() {
@@ -120,14 +138,14 @@ fn a_table_that_only_looks_like_a_pattern_does_not_pass_in_silence() {
     for (settings, name, starts) in [
         ("others = true", "team/*", false),
         ("others = true", "*", false),
-        ("documents.'team/a' = {}", "team/*", false),
-        ("documents.'a draft.md' = {}", "*draft*", false),
         ("others = true\nwildcards = true", "team/*/notes", false),
         // Here it lets no stranger in.
         ("others = false", "team/*", true),
         ("others = false\nwildcards = true", "*.md", true),
-        ("documents.lobby = {}", "*.md", true),
-        ("documents.lobby = {}\nwildcards = true", "lo*y", true),
+        ("documents.'team/a' = {}", "team/*", true),
+        ("documents.'a draft.md' = {}", "*draft*", true),
+        ("documents.lobby.open = true", "*.md", true),
+        ("documents.lobby.open = true\nwildcards = true", "lo*y", true),
     ] {
         let (is_taken, said) = check_with(&format!("{settings}\n{}", table(name)), &[]);
         assert!(is_taken == starts && said.contains(name) && said.contains("`wildcards = true`"), "{settings}: {said}");

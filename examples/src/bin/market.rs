@@ -20,7 +20,7 @@ use crdt_examples::market::pair::Pair;
 use crdt_examples::market::{site, terminal, voter};
 use crdt_examples::random::Random;
 use crdt_sync::drive::{Node, websocket};
-use crdt_sync::relay::{DocumentAccess, Relay, RelayConfig};
+use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 
@@ -103,7 +103,7 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
             let mut config = RelayConfig::default();
             config.data = options.data.join("relay");
             // Also on an address where others than this machine get in: these documents, for whoever knows their names.
-            config.documents.insert(document.clone(), DocumentAccess::default());
+            config.documents.entry(document.clone()).or_default().open = true;
             config.servers.push(token.clone());
             config.others = Some(false);
             let relay = Relay::new(config)?;

@@ -15,7 +15,7 @@ use std::time::Duration;
 use crdt_core::{GCounter, GSet};
 use crdt_sync::drive::tcp::Service;
 use crdt_sync::drive::{Node, NodeError, websocket};
-use crdt_sync::relay::{DocumentAccess, Guest, Relay, RelayConfig};
+use crdt_sync::relay::{Guest, Relay, RelayConfig};
 use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 
@@ -59,7 +59,7 @@ impl Pair {
             let peer = cable.lead_to(peer).await?;
             let mut config = RelayConfig::parse(&format!("[[peers]]\naddress = '{peer}'\ntokens = '{token}'"))?;
             config.data = data.join(folder);
-            config.documents.insert(document.clone(), DocumentAccess::default());
+            config.documents.entry(document.clone()).or_default().open = true;
             config.others = Some(false);
             configs.push(config);
         }

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use crdt_sync::relay::{DocumentAccess, Relay, RelayConfig};
+use crdt_sync::relay::{Relay, RelayConfig};
 use tokio::net::TcpListener;
 
 /// The process. Dropping it kills it, and leaves it no time to save anything.
@@ -36,7 +36,7 @@ impl Drop for Voter {
 /// What the process does. It ends with its input, so it does not outlive a parent that is killed.
 pub async fn vote(config: &Path, document: &str) -> Result<(), Box<dyn Error>> {
     let mut config = RelayConfig::read(config)?;
-    config.documents.insert(document.to_owned(), DocumentAccess::default());
+    config.documents.entry(document.to_owned()).or_default().open = true;
     config.others = Some(false);
     let relay = Relay::new(config)?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;

@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 use super::hook::{Hook, Question};
 use super::signed::{Signed, Unfit};
 use crate::relay::base::close_reason::CloseReason;
+use crate::relay::config::validation::closed_table_advice;
 use crate::relay::config::{DocumentAccess, RelayConfig, RelayConfigError, Tokens};
 use crate::types::ScopeId;
 
@@ -98,7 +99,7 @@ impl Pass {
 }
 
 impl DocumentAccess {
-    pub(crate) fn needs_token(&self) -> bool {
+    pub(crate) fn lists_tokens(&self) -> bool {
         self.tokens.is_set() || self.readers.is_set()
     }
 
@@ -203,12 +204,7 @@ impl Rules {
         // allows that.
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
-            // A table without tokens opens the document to everybody, but only if no signed token, hook or wildcard
-            // table guards it.
-            Some((_, access)) if !access.needs_token() => {
-                (self.signed.is_none() && self.hook.is_none() && self.prefix_tables(name).next().is_none())
-                    .then_some(Access::Write)
-            }
+            Some((_, access)) if access.open => Some(Access::Write),
             Some((_, access)) => token.and_then(|token| access.of(token)),
         };
 
@@ -228,8 +224,8 @@ impl Rules {
         }
 
         if let Some(access) = listed {
-            // If the table needs a token, the client has shown one of its tokens.
-            let by_token = self.documents.get(&document).is_some_and(|(_, listed)| listed.needs_token());
+            // Unless the table is open, the client has shown one of its tokens.
+            let by_token = self.documents.get(&document).is_some_and(|(_, listed)| !listed.open);
             return Verdict::Known(Ok(Pass { by_token, ..Pass::listed(access) }));
         }
 
@@ -255,7 +251,18 @@ impl Rules {
             }
             Some(Err(Unfit::OtherDocument)) | None => {}
         }
-        if self.hook.is_some() { Verdict::AskHook } else { Verdict::Known(Err(CloseReason::UNAUTHORIZED)) }
+        if self.hook.is_some() {
+            return Verdict::AskHook;
+        }
+
+        // Only the operator hears of the remedy, as a stranger is not told which documents exist.
+        if token.is_none()
+            && let Some((name, access)) = self.documents.get(&document)
+            && !access.lists_tokens()
+        {
+            info!("{}", closed_table_advice(name));
+        }
+        Verdict::Known(Err(CloseReason::UNAUTHORIZED))
     }
 
     /// What another relay may do: everything with the token of a peer, and nothing with that of a client.
@@ -309,7 +316,7 @@ mod tests {
 
     #[test]
     fn a_token_opens_its_document_and_no_other() {
-        let rules = rules("[documents.a]\ntokens = ['one', 'two']\nreaders = ['three']\n[documents.b]\n");
+        let rules = rules("[documents.a]\ntokens = ['one', 'two']\nreaders = ['three']\n[documents.b]\nopen = true");
         assert_eq!(access(&rules, "a", Some("two")), Some(Access::Write));
         assert_eq!(access(&rules, "a", Some("three")), Some(Access::Read));
         for wrong in [Some("tw"), Some("twos"), Some(""), None] {

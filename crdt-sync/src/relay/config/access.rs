@@ -8,8 +8,7 @@ use super::cluster::deserialize_voters;
 use super::{RelayConfig, Tokens};
 use crate::types::Voters;
 
-/// The tokens that permit access to a document. If neither list is set, everybody who knows the name of the document may
-/// read and write. An empty list admits nobody by itself, but signed tokens and the hook still may.
+/// Who may access a document, beside those whom signed tokens or the hook admit. By default, nobody may.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
@@ -18,6 +17,8 @@ pub struct DocumentAccess {
     pub tokens: Tokens,
     /// Tokens that permit reading only.
     pub readers: Tokens,
+    /// Whether everybody who knows the name of the document may read and write. It excludes both lists.
+    pub open: bool,
     /// The voters of this document, if they are others than those of all documents.
     #[serde(deserialize_with = "deserialize_voters")]
     pub voters: Option<Voters>,

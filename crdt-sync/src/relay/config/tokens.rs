@@ -57,7 +57,7 @@ impl fmt::Debug for Tokens {
 }
 
 impl Tokens {
-    /// Whether a list was given, even an empty one. Taking out the last token must not open anything.
+    /// Whether a list was given, even an empty one.
     pub(crate) fn is_set(&self) -> bool {
         self.is_set
     }

@@ -62,6 +62,11 @@ pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
     if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.is_empty() == signed.secret.is_empty()) {
         return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
     }
+    if let Some((name, _)) = config.documents.iter().find(|(_, access)| access.open && access.lists_tokens()) {
+        return Some(format!(
+            "{name:?} is open to everybody, so its tokens would guard nothing: remove them, or `open`"
+        ));
+    }
     if let Some(mistake) = wildcard_mistake(config) {
         return Some(mistake);
     }
@@ -93,32 +98,15 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
         if config.others == Some(true) {
             return Some(format!("with `others = true`, a client that names no document would get past \"{prefix}*\""));
         }
-        if access.voters.is_some() || !access.needs_token() {
+        if access.voters.is_some() || !access.lists_tokens() {
             return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
         }
     }
 
-    // A literal `*` is a mistake if its table has tokens, and a document that it seems to match is open to all.
-    let seems_to_guard = |pattern: &str| {
-        // With `wildcards = true`, the operator knows where `*` is special, and no setting could confirm that a literal
-        // `*` is meant. So a listed open document that the pattern seems to match is no mistake then.
-        let has_open = !config.wildcards
-            && config.documents.keys().any(|name| seems_to_match(pattern, name) && is_open(config, name));
-        config.documents[pattern].needs_token() && (config.allows_others() || has_open)
-    };
-
-    let pattern = literal_patterns(config).find(|pattern| seems_to_guard(pattern))?;
+    // A literal `*` is a mistake if its table has tokens, and the unlisted documents that it seems to match are open.
+    let seems_to_guard = |pattern: &&str| config.documents[*pattern].lists_tokens() && config.allows_others();
+    let pattern = literal_patterns(config).find(seems_to_guard)?;
     Some(format!("everybody can edit documents that {pattern:?} seems to guard: {}", wildcard_advice(pattern)))
-}
-
-/// Returns true if `name` would match `pattern` if each `*` stood for any text.
-fn seems_to_match(pattern: &str, name: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-
-    // The name must begin with `first`, end with `last`, and have the pieces of `middle` in order between them.
-    let inner = name.strip_circumfix(first, last);
-    inner.and_then(|inner| middle.split('*').try_fold(inner, |text, piece| Some(text.split_once(piece)?.1))).is_some()
 }
 
 /// Lists the names in `documents` in which `*` is an ordinary character, and so may be mistaken for a wildcard. Lists
@@ -139,7 +127,15 @@ fn wildcard_advice(pattern: &str) -> String {
     )
 }
 
-/// Lists warnings about settings that work, but may not be what was meant: documents that are open or closed only by
+/// Explains to the operator how to open a document whose table lists no tokens, or how to confirm that it is closed.
+pub(crate) fn closed_table_advice(name: &str) -> String {
+    format!(
+        "{name:?} has no `tokens`, and admits no strangers: to open it to everybody, set `open = true` in its table; to \
+         keep it closed, `tokens = []`"
+    )
+}
+
+/// Lists warnings about settings that work, but may not be what was meant: documents that are closed only by
 /// default, literal `*`, and short tokens.
 pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
     let mut warnings = config.source.warnings.clone();
@@ -159,8 +155,11 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
 
     warnings.extend(literal_patterns(config).map(wildcard_advice));
     for (name, access) in &config.documents {
-        if is_open(config, name) && config.others != Some(true) {
-            warnings.push(format!("everybody can edit {name:?}, as it has no `tokens`"));
+        let has_other_rules = config.signed_tokens.is_some()
+            || config.hook.is_some()
+            || config.prefixes().any(|(prefix, _)| name.starts_with(prefix));
+        if !access.open && !access.lists_tokens() && !has_other_rules {
+            warnings.push(closed_table_advice(name));
         }
         if access.tokens.iter().chain(access.readers.iter()).any(|token| token.len() < TOKEN_BYTES_MIN) {
             warnings
@@ -197,21 +196,16 @@ pub(crate) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigErr
     Ok(())
 }
 
-/// Returns true if a client without any token may edit the document with this name.
-fn is_open(config: &RelayConfig, name: &str) -> bool {
-    let Some(listed) = config.documents.get(name) else { return config.allows_others() };
-    !listed.needs_token()
-        && config.signed_tokens.is_none()
-        && config.hook.is_none()
-        && !config.prefixes().any(|(prefix, _)| name.starts_with(prefix))
-}
-
-/// Finds a document that needs a token in `old` but not in `new`. A reload refuses that, as it is the sign of a file
-/// that was cut short.
+/// Finds a document that needs a token in `old`, and is open in `new` because its table is gone. A reload refuses that,
+/// as it is the sign of a file that was cut short.
 pub(crate) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
-    // A wildcard protects documents that are not listed by name. That is lost if `new` opens all unlisted documents.
-    let is_opened_wildcard = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
-    old.documents.keys().find(|name| is_opened_wildcard(name) || is_open(new, name) && !is_open(old, name))
+    if !new.allows_others() {
+        return None;
+    }
+
+    // A wildcard protects documents that are not listed by name. That is lost even if its table stays.
+    let is_unlisted = |name: &str| old.wildcards && name.ends_with('*') || !new.documents.contains_key(name);
+    old.documents.iter().find(|(name, access)| !access.open && is_unlisted(name)).map(|(name, _)| name)
 }
 
 fn is_url(address: &str) -> bool {
