@@ -7,8 +7,8 @@ pub(crate) mod idempotency;
 pub(crate) mod lag;
 pub(crate) mod memory_limit;
 pub(crate) mod metrics;
-pub(crate) mod origin;
 pub(crate) mod token_bucket;
+pub(crate) mod url;
 pub(crate) mod warnings;
 pub(crate) mod webhook_payload;
 

@@ -45,10 +45,10 @@ use tokio::sync::{Semaphore, watch};
 
 use self::reply::Reply;
 use self::routes::Source;
+use crate::drive::net::websocket::origin::as_sent;
 use crate::relay::auth::clients::{Clients, ConnectionPermit};
 use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::blocking::Blocking;
-use crate::relay::base::origin::as_sent;
 use crate::relay::cluster::Cluster;
 use crate::relay::documents::Documents;
 

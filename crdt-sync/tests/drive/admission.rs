@@ -96,6 +96,30 @@ async fn a_node_answers_the_subprotocol_that_pages_offer() {
 }
 
 #[tokio::test]
+async fn a_node_admits_only_pages_of_this_computer_unless_it_lists_origins() {
+    const FORBIDDEN: u16 = 403;
+    let bind = async || tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (node, plain, listing) = (board("team/b"), bind().await, bind().await);
+    let addresses = [&plain, &listing].map(|listener| listener.local_addr().unwrap().to_string());
+    let _plain = websocket::listen(&node, plain);
+    let _listing = websocket::listen_for(&node, listing, ["HTTPS://App.example/"]).unwrap();
+
+    for (origin, expected) in [
+        (None, [ENTERS, ENTERS]),
+        (Some("http://localhost:5173"), [ENTERS, FORBIDDEN]),
+        (Some("http://[::1]:3000"), [ENTERS, FORBIDDEN]),
+        (Some("https://app.example"), [FORBIDDEN, ENTERS]),
+        (Some("http://localhost.example"), [FORBIDDEN, FORBIDDEN]),
+        (Some("null"), [FORBIDDEN, FORBIDDEN]),
+    ] {
+        for (address, expected) in addresses.iter().zip(expected) {
+            assert_eq!(answer(address, origin.map(|origin| ("origin", origin)), None).await, expected, "{origin:?}");
+        }
+    }
+    assert!(websocket::listen_for(&node, bind().await, ["*"]).is_err());
+}
+
+#[tokio::test]
 async fn an_origin_counts_as_a_browser_spells_it() {
     for origin in ["https://app.example/", "HTTPS://App.example", "https://app.example:443"] {
         let folder = tempfile::tempdir().unwrap();

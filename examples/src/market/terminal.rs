@@ -11,7 +11,7 @@ use super::goods::Stall;
 /// What can be said.
 pub const WORDS: &str = "\
 online | offline                  link it with the relay, or cut the link
-listen                            stand in for the relay, at its address
+listen                            stand in for the relay, at its address, for pages from localhost
 like                              add a like
 seats add | seats sell            put up a seat for the tasting, or sell one: refused without the right to it
 show                              the stall as it is here

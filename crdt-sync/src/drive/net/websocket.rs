@@ -11,6 +11,7 @@ mod alive;
 mod endpoint;
 mod lengths;
 pub(crate) mod mux;
+pub(crate) mod origin;
 #[cfg(feature = "documents")]
 mod request;
 mod route;
@@ -39,6 +40,7 @@ pub(crate) use shared::SharedSocket;
 
 use self::endpoint::{GetToken, OnLink};
 use self::mux::Label;
+use self::origin::Pages;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
 use super::buffers::Buffers;
@@ -60,27 +62,49 @@ pub(crate) const NOT_LET_IN: u16 = 4001;
 /// The body of the answer to an invalid handshake.
 pub(crate) const INVALID_HANDSHAKE: &str = "this is no valid handshake for a WebSocket of version 13\n";
 
+/// The body of the answer to a page that is not admitted.
+const FOREIGN_PAGE: &str = "pages of this origin may not connect: name it in `websocket::listen_for`";
+
 /// A page hears of a frame only when all of it is there, and gives up a link that is silent for long. So frames are
 /// short enough that the slowest line, with 1 KiB a second, brings one within that time.
 pub(crate) const FRAME_BYTES: usize = 32 << 10;
 
-/// Accepts WebSocket connections until the returned service is dropped. The origin of a page is not checked: any web
-/// page can connect.
+/// Accepts WebSocket connections until the returned service is dropped.
+///
+/// A node trusts its peers fully, and any site that a user visits can open a socket to it. So of all web pages, it admits
+/// only those from `localhost` or a loopback address. For others, call [`listen_for`]. A program that is no browser need
+/// not name an origin, and is admitted.
 ///
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
-    keep_listening(node.core.driver(), listener)
+    keep_listening(node.core.driver(), listener, Pages::Local)
+}
+
+/// Like [`listen`], but admits the pages of exactly these origins, such as `https://app.example`.
+///
+/// # Errors
+/// If one of them is not an origin.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn listen_for<S: Data>(
+    node: &Node<S>,
+    listener: TcpListener,
+    origins: impl IntoIterator<Item = impl AsRef<str>>,
+) -> io::Result<Service> {
+    Ok(keep_listening(node.core.driver(), listener, Pages::of(origins)?))
 }
 
 /// Spawns the task that accepts sockets, answers their handshakes, and runs a link on each. It is the part of
 /// [`listen`] that is not generic.
-fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
+fn keep_listening(core: Arc<Driver>, listener: TcpListener, pages: Pages) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |mut stream| {
         let core = Arc::clone(&core);
+        let pages = pages.clone();
         async move {
             stream.set_nodelay(true)?;
-            timeout(GREETING_WITHIN, answer_handshake(&mut stream)).await??;
+            timeout(GREETING_WITHIN, answer_handshake(&mut stream, &pages)).await??;
             let bounds = Some(bounds(&core.limits));
             let socket = WebSocketStream::from_raw_socket(Ear::new(stream), Role::Server, bounds).await;
             run_link(&core, Box::new(Alive::new(socket, PACE, &Buffers::default())), LinkOptions::default()).await
@@ -92,8 +116,24 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
 ///
 /// The WebSocket that the library returns is dropped, and the caller makes a new one on the stream. That loses no
 /// buffered bytes, as the library refuses a request that is followed by any.
-async fn answer_handshake(stream: &mut TcpStream) -> io::Result<()> {
-    let Some(error) = accept_hdr_async(&mut *stream, echo_protocol).await.err() else { return Ok(()) };
+#[allow(clippy::result_large_err, reason = "the handshake's own type of refusal")]
+async fn answer_handshake(stream: &mut TcpStream, pages: &Pages) -> io::Result<()> {
+    let check = |request: &Request, response: Response| match request.headers().get(header::ORIGIN) {
+        Some(origin) if !pages.admit(origin.to_str().unwrap_or_default()) => {
+            #[cfg(feature = "tracing")]
+            tracing::warn!(?origin, "{FOREIGN_PAGE}");
+            let mut refusal = ErrorResponse::new(Some(FOREIGN_PAGE.to_owned()));
+            *refusal.status_mut() = StatusCode::FORBIDDEN;
+            Err(refusal)
+        }
+        _ => echo_protocol(request, response),
+    };
+    let error = match accept_hdr_async(&mut *stream, check).await {
+        Ok(_) => return Ok(()),
+        // The library has sent this refusal.
+        Err(Error::Http(_)) => return Err(io::Error::new(io::ErrorKind::PermissionDenied, FOREIGN_PAGE)),
+        Err(error) => error,
+    };
 
     let status = status_of_invalid_handshake(&error);
     let length = INVALID_HANDSHAKE.len();

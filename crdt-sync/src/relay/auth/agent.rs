@@ -12,7 +12,7 @@ use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 use ureq::{Body, Error, Proxy};
 
 use crate::drive::net::crypto;
-use crate::relay::base::origin::is_on_this_computer;
+use crate::drive::net::websocket::origin::is_on_this_computer;
 use crate::relay::config::RelayConfigError;
 
 /// A blocking HTTP client for one server. Without an authority of its own, it trusts those of the system and the

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use hyper::{HeaderMap, header};
 
-use crate::relay::base::origin::{as_sent, is_on_this_computer};
+use crate::drive::net::websocket::origin::{as_sent, is_on_this_computer};
 use crate::relay::config::Network;
 
 /// A request with one of these has come through a proxy.

@@ -74,7 +74,7 @@ impl RelayConfig {
 
         self.engine.iter().try_for_each(|engine| engine.without_files().map(drop))?;
         match &self.hook {
-            Some(hook) if !crate::relay::base::origin::is_http_url(&hook.url) => refuse(
+            Some(hook) if !crate::relay::base::url::is_http_url(&hook.url) => refuse(
                 "the url of the hook must begin with http:// or https://, and have a valid host and port".to_owned(),
             ),
             _ => Ok(()),

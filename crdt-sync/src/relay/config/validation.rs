@@ -11,7 +11,7 @@ use tokio_tungstenite::tungstenite::http::uri::Authority;
 use super::tokens::{GUESSABLE, is_placeholder};
 use super::{RelayConfig, RelayConfigError};
 use crate::drive::net::websocket::Route;
-use crate::relay::base::origin::as_sent;
+use crate::drive::net::websocket::origin::as_sent;
 
 /// A value with such an extension is a path, and may be printed.
 const KEY_FILES: [&str; 6] = ["pem", "key", "crt", "pub", "json", "creds"];

@@ -8,7 +8,7 @@ use ring::hmac;
 use serde::Deserialize;
 
 use super::Tokens;
-use crate::relay::base::origin::is_http_url;
+use crate::relay::base::url::is_http_url;
 
 /// An HTTP endpoint to which the relay reports that documents were changed or deleted.
 #[derive(Clone, Debug, Deserialize)]

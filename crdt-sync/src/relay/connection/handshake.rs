@@ -8,10 +8,10 @@ use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, 
 use tokio_tungstenite::tungstenite::http::{StatusCode, header};
 
 use crate::drive::net::websocket::mux::{self, Label};
+use crate::drive::net::websocket::origin::as_sent;
 use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
 use crate::relay::auth::proxies::{forwarded_for, is_local};
 use crate::relay::base::metrics::count_refused;
-use crate::relay::base::origin::as_sent;
 use crate::relay::cluster::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use crate::relay::cluster::{SEATS, Seats, owner};
 use crate::relay::config::RelayConfig;
