@@ -132,6 +132,36 @@ fn what_a_template_leaves_is_no_secret_anywhere() {
     assert!(check_with("documents.a.tokens = 'sesame'", &[]).1.contains("short"));
 }
 
+/// An operator added a new secret to the old one. They were read as one, which locked everybody out.
+#[test]
+fn several_secrets_in_one_text_are_refused_with_the_syntax_of_a_list() {
+    let new = BASE64_STANDARD.encode([7; 32]);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let check_file = |bytes: &[u8]| {
+        std::fs::write(&file, bytes).unwrap();
+        check(&format!("signed_tokens = {{ algorithm = 'HS256', key = '{}' }}", file.path().display()))
+    };
+
+    for between in ["\n", "\r\n\r\n", ",", ", ", " ", ";"] {
+        let both = format!("{SECRET}{between}{new}");
+        let settings = SECRET_SETTINGS.map(|place| check(&format!("{place} = {both:?}")));
+        for verdict in settings.into_iter().chain([check_file(both.as_bytes())]) {
+            let why = verdict.unwrap_err();
+            assert!(why.contains(r#"["OLD", "NEW"]"#) && !why.contains(SECRET), "{why}");
+        }
+    }
+
+    // As `openssl rand -base64 64` prints it.
+    let mut wrapped = BASE64_STANDARD.encode([7; 64]);
+    wrapped.insert(64, '\n');
+    for place in SECRET_SETTINGS {
+        assert_eq!(check(&format!("{place} = {wrapped:?}")), Ok(()), "{place}");
+        assert_eq!(check(&format!("{place} = ['{SECRET}', '{new}']")), Ok(()), "{place}");
+    }
+    assert_eq!(check_file(wrapped.as_bytes()), Ok(()));
+    assert_eq!(check_file(&[&[0x9c; 40][..], b"\n", &[0xe1; 40]].concat()), Ok(()), "raw bytes have no lines");
+}
+
 #[test]
 fn a_table_that_only_looks_like_a_pattern_does_not_pass_in_silence() {
     let table = |name: &str| format!("documents.'{name}'.tokens = '{SECRET}'");

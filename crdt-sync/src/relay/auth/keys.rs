@@ -8,7 +8,7 @@ use x509_cert::der::Decode as _;
 use x509_cert::der::asn1::UintRef;
 
 use crate::relay::config::TokenAlgorithm;
-use crate::relay::config::tokens::{GUESSABLE, is_placeholder};
+use crate::relay::config::tokens::{GUESSABLE, SEVERAL, holds_several, is_placeholder};
 
 const SECRET_BYTES_MIN: usize = 32;
 
@@ -91,7 +91,7 @@ fn check_size(algorithm: TokenAlgorithm, key: &DecodingKey) -> Result<(), String
 }
 
 /// Takes the whole `file`, without trailing white space, as the secret for HS256. `text` is the same as trimmed text.
-/// It refuses a placeholder or a public key, as anybody could sign tokens with those.
+/// It refuses a placeholder or a public key, as anybody could sign tokens with those, and several secrets.
 fn read_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
     if is_placeholder(text) {
         return Err(format!("the secret {GUESSABLE}"));
@@ -99,6 +99,11 @@ fn read_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
     if is_public(file) || decodings(text).any(|bytes| is_public(&bytes)) {
         return Err("HS256 needs a secret: with a public key, anybody could sign tokens".to_owned());
     }
+    // Random bytes have line ends by chance.
+    if str::from_utf8(file).is_ok() && holds_several(text, SECRET_BYTES_MIN) {
+        return Err(format!("this {SEVERAL}, and give it as `signed_tokens.secret`"));
+    }
+
     let key = DecodingKey::from_secret(file.trim_ascii_end()).map_err(|_| "the secret is empty")?;
     Ok(vec![Key { id: None, key }])
 }

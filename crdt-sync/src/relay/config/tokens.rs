@@ -137,6 +137,24 @@ pub(crate) fn is_placeholder(secret: &str) -> bool {
         || lower.contains("<no value>")
 }
 
+/// The end of the error about [several secrets](holds_several) in one text.
+pub(crate) const SEVERAL: &str =
+    "holds several secrets, which would be read as one: write a list, as in [\"OLD\", \"NEW\"]";
+
+/// A shorter line may be the rest of a secret that was wrapped, as by `openssl rand -base64 64`.
+const LINE_BYTES_MIN: usize = 32;
+
+/// Returns true if `text` splits into several whole secrets: on lines of their own, or as words of at least
+/// `bytes_min` in one line. As one secret it would match none of them, and lock everybody out.
+pub(crate) fn holds_several(text: &str, bytes_min: usize) -> bool {
+    // Only hexadecimal, base64 and the like count as words, as a generated password may have a comma anywhere.
+    let is_whole = |word: &&str| {
+        word.len() >= bytes_min && word.chars().all(|c| c.is_ascii_alphanumeric() || "+/=-_.".contains(c))
+    };
+    let has_several_words = |line: &str| line.split([',', ';', ' ', '\t', '"', '\'']).filter(is_whole).count() > 1;
+    text.lines().filter(|line| line.trim().len() >= LINE_BYTES_MIN).count() > 1 || text.lines().any(has_several_words)
+}
+
 /// Whether a text begins with a word such as `ADMIN_TOKEN` or `relaySecret`.
 fn names_a_secret(text: &str) -> bool {
     let word = text.split(|c: char| !c.is_ascii_alphabetic() && c != '_').next().unwrap_or_default();

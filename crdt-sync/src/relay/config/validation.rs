@@ -8,7 +8,7 @@ use std::path::Path;
 
 use tokio_tungstenite::tungstenite::http::uri::Authority;
 
-use super::tokens::{GUESSABLE, is_placeholder};
+use super::tokens::{GUESSABLE, SEVERAL, holds_several, is_placeholder};
 use super::{RelayConfig, RelayConfigError};
 use crate::drive::net::websocket::Route;
 use crate::drive::net::websocket::origin::as_sent;
@@ -40,8 +40,11 @@ pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
         return Some(mistake);
     }
 
-    if let Some(setting) = setting_with_placeholder(config) {
+    if let Some(setting) = setting_with_token(config, is_placeholder) {
         return Some(format!("a token of {setting} {GUESSABLE}"));
+    }
+    if let Some(setting) = setting_with_token(config, |token| holds_several(token, TOKEN_BYTES_MIN)) {
+        return Some(format!("a token of {setting} {SEVERAL}"));
     }
     if config.servers.iter().any(|token| token.len() < TOKEN_BYTES_MIN) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
@@ -73,18 +76,23 @@ pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
     if let Some(why) = config.versions.as_ref().and_then(super::RelayVersions::mistake) {
         return Some(why.to_owned());
     }
-    config.webhook.as_ref()?.keys().err().map(str::to_owned)
+
+    let webhook = config.webhook.as_ref()?;
+    if webhook.secrets.iter().any(|secret| holds_several(secret, TOKEN_BYTES_MIN)) {
+        return Some(format!("a secret of the webhook {SEVERAL}"));
+    }
+    webhook.keys().err().map(str::to_owned)
 }
 
-/// Names the first setting, document or peer that has a placeholder such as `${TOKEN}` among its tokens.
-fn setting_with_placeholder(config: &RelayConfig) -> Option<String> {
+/// Names the first setting, document or peer that has such a token.
+fn setting_with_token(config: &RelayConfig, is_such: fn(&str) -> bool) -> Option<String> {
     let admins = config.api.iter().map(|api| ("`admins`".to_owned(), &api.admins));
     let documents =
         config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
     let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));
     let named = documents.chain(peers).map(|(name, tokens)| (format!("{name:?}"), tokens));
     let mut all = admins.chain([("`servers`".to_owned(), &config.servers)]).chain(named);
-    all.find(|(_, tokens)| tokens.iter().any(|token| is_placeholder(token))).map(|(setting, _)| setting)
+    all.find(|(_, tokens)| tokens.iter().any(|token| is_such(token))).map(|(setting, _)| setting)
 }
 
 /// Describes a use of `*` in document names that can't work, or that leaves documents open which seem protected.
