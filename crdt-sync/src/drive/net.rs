@@ -7,6 +7,8 @@ pub(crate) mod buffers;
 #[cfg(any(feature = "tls", feature = "sequencer-etcd", feature = "sequencer-postgres-tls"))]
 pub(crate) mod crypto;
 pub mod hint;
+#[cfg(any(feature = "relay", feature = "sequencer-etcd"))]
+pub(crate) mod http;
 #[cfg(feature = "sequencer-postgres")]
 pub(crate) mod postgres;
 mod stream;
@@ -14,7 +16,7 @@ mod stream;
 mod swim;
 #[cfg(feature = "tcp")]
 pub mod tcp;
-#[cfg(any(feature = "tls", feature = "sequencer-postgres-tls"))]
+#[cfg(any(feature = "tls", feature = "sequencer-etcd", feature = "sequencer-postgres-tls"))]
 pub(crate) mod trust;
 #[cfg(feature = "websocket")]
 pub mod websocket;

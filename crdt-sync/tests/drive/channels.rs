@@ -133,7 +133,7 @@ async fn a_server_without_channels_gets_a_socket_for_each_node() {
 async fn peers_share_one_socket_with_tls_beyond_the_limits_of_an_address() {
     let folder = tempfile::tempdir().unwrap();
     let [pem, key, near, far] = ["pem", "key", "near", "far"].map(|name| folder.path().join(name));
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let made = super::endpoint::like_openssl();
     std::fs::write(&pem, made.cert.pem()).unwrap();
     std::fs::write(&key, made.signing_key.serialize_pem()).unwrap();
     let peer = |url: &str| format!("[[peers]]\naddress = '{url}'\ntokens = 'only relays know this, 100 %'\n");

@@ -82,3 +82,37 @@ fn a_url_is_checked_at_once_and_its_secrets_are_not_shown() {
         assert_eq!(format!("{:?}", Endpoint::new(url).unwrap()), format!("Endpoint {{ address: {address:?}, .. }}"));
     }
 }
+
+/// A self-signed certificate for 127.0.0.1 that calls itself an authority, as `openssl req -x509` makes it.
+pub(super) fn like_openssl() -> rcgen::CertifiedKey<rcgen::KeyPair> {
+    let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    let signing_key = rcgen::KeyPair::generate().unwrap();
+    rcgen::CertifiedKey { cert: params.self_signed(&signing_key).unwrap(), signing_key }
+}
+
+#[tokio::test]
+async fn a_self_signed_certificate_is_its_own_authority_for_its_own_name() {
+    let (folder, node, made) = (tempfile::tempdir().unwrap(), board("a"), like_openssl());
+    let [pem, key] = ["pem", "key"].map(|name| folder.path().join(name));
+    fs::write(&pem, made.cert.pem()).unwrap();
+    fs::write(&key, made.signing_key.serialize_pem()).unwrap();
+    let lines = format!("others = true\n[tls]\ncertificate = {pem:?}\nkey = {key:?}");
+    let running = relay(&folder.path().join("data"), &lines).await;
+    let endpoint = |address: &str, trusted: &rcgen::Certificate| {
+        Endpoint::new(&format!("wss://{address}/a")).unwrap().trust(trusted.pem().as_bytes()).unwrap()
+    };
+
+    for (endpoint, words) in [
+        (endpoint(&running.address, &like_openssl().cert), "invalid peer certificate"),
+        (endpoint(&running.address.replace("127.0.0.1", "localhost"), &made.cert), "not valid for name"),
+    ] {
+        let (endpoint, mut errors) = with_errors(endpoint);
+        let _link = websocket::connect_to(&node, endpoint);
+        assert_hears(&mut errors, words).await;
+    }
+
+    let _link = websocket::connect_to(&node, endpoint(&running.address, &made.cert));
+    node.edit(|board| board.notes().entry("secure").write("yes")).await.unwrap();
+    assert!(node.spread(1, LONG).await);
+}

@@ -15,8 +15,10 @@ use tokio::sync::OnceCell;
 use tokio_util::bytes::Bytes;
 
 use self::answer::{Denials, accepted, disconnected, unanswered};
+use self::credentials::Identity;
 use super::{Engine, EngineError, Pages, Reply};
 use crate::drive::net::buffers::Buffers;
+use crate::drive::net::trust::Authorities;
 use crate::types::ScopeId;
 
 /// NATS JetStream (feature `engine-nats`). It needs a server of version 2.9 or later. Clones share one connection.
@@ -42,6 +44,8 @@ pub struct Nats {
     servers: Vec<ServerAddr>,
     client: Arc<OnceCell<Client>>,
     options: Arc<ConnectOptions>,
+    authorities: Authorities,
+    identity: Option<Arc<Identity>>,
     denials: Denials,
     /// What the subjects of JetStream's API begin with.
     api: String,
@@ -82,6 +86,8 @@ impl Nats {
             servers,
             client,
             options,
+            authorities: Authorities::System,
+            identity: None,
             denials: Denials::default(),
             api,
             copies: 1,
@@ -124,10 +130,12 @@ impl Nats {
 
     /// The client, while it is connected. It would otherwise queue all requests until it has reconnected.
     async fn client(&self) -> Result<&Client, EngineError> {
-        let options = || self.denials.hear(ConnectOptions::clone(&self.options));
-        let connect = || options().connect(Vec::from_iter(self.servers.iter().filter_map(without_secrets)));
-        let client = self.client.get_or_try_init(connect).await;
-        let client = client.map_err(|error| EngineError::new(format_args!("can't connect to NATS: {error}")))?;
+        let connect = || async {
+            let options = self.with_tls(self.denials.hear(ConnectOptions::clone(&self.options)))?;
+            let client = options.connect(Vec::from_iter(self.servers.iter().filter_map(without_secrets))).await;
+            client.map_err(|error| EngineError::new(format_args!("can't connect to NATS: {error}")))
+        };
+        let client = self.client.get_or_try_init(connect).await?;
         if client.connection_state() == State::Connected { Ok(client) } else { Err(disconnected()) }
     }
 

@@ -1,22 +1,67 @@
-//! What all users of rustls need: certificates from PEM, and the authorities to trust.
+//! Whom TLS trusts. Each client of this crate gets its settings from [`client`].
+
+pub(super) mod certificate;
+mod verifier;
 
 use std::io;
-use std::sync::Arc;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 
+use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+use tokio_rustls::rustls::{ClientConfig, ConfigBuilder, RootCertStore, SupportedProtocolVersion};
 
-/// Builds the settings of a TLS client that trusts `roots`. Its optional identity is a chain of certificates and their
-/// key, in PEM.
-#[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "PostgreSQL has settings of its own"))]
-pub(crate) fn client(roots: Arc<RootCertStore>, identity: Option<(&[u8], &[u8])>) -> io::Result<ClientConfig> {
-    let builder = ClientConfig::builder_with_provider(super::crypto::provider());
-    let builder = builder.with_safe_default_protocol_versions().map_err(invalid)?.with_root_certificates(roots);
-    match identity {
-        Some((chain, key)) => builder.with_client_auth_cert(certificates(chain)?, private_key(key)?).map_err(invalid),
-        None => Ok(builder.with_no_client_auth()),
+use self::verifier::Verifier;
+
+/// Who may have signed a server's certificate. A self-signed certificate is its own authority.
+#[derive(Clone, Debug)]
+#[allow(dead_code, reason = "each feature uses only some")]
+pub(crate) enum Authorities {
+    System,
+    Given(Arc<RootCertStore>),
+    /// A PEM file. It is read for each connection, so it can be replaced.
+    File(PathBuf),
+}
+
+impl Authorities {
+    /// The certificates in this file, or else the authorities of the system.
+    #[cfg(feature = "relay")]
+    pub(crate) fn of(file: Option<&std::path::Path>) -> Self {
+        file.map_or(Self::System, |file| Self::File(file.to_owned()))
     }
+
+    /// Loads the certificates. Fails if there is none.
+    pub(crate) fn roots(&self) -> io::Result<Arc<RootCertStore>> {
+        match self {
+            Self::System => system_roots(),
+            Self::Given(roots) => Ok(Arc::clone(roots)),
+            Self::File(file) => roots(&std::fs::read(file)?),
+        }
+    }
+}
+
+/// What a client demands of a server's certificate.
+#[derive(Debug)]
+#[allow(dead_code, reason = "only the `sslmode` of PostgreSQL asks for less than the full check")]
+pub(crate) enum Check {
+    /// One of the authorities has signed it, and it names the host.
+    Full(Authorities),
+    /// It may name another host, unless the authorities are those of the system.
+    Chain(Authorities),
+    /// The server only has to own its key.
+    KeyOnly,
+}
+
+/// Begins the settings of a TLS client that speaks these `versions`. The caller adds the client's own certificate, or none.
+pub(crate) fn client(
+    check: Check,
+    versions: &[&'static SupportedProtocolVersion],
+) -> io::Result<ConfigBuilder<ClientConfig, WantsClientCert>> {
+    let provider = super::crypto::provider();
+    let verifier = Verifier { check, algorithms: provider.signature_verification_algorithms };
+    let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions).map_err(invalid)?;
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)))
 }
 
 pub(crate) fn roots(pem: &[u8]) -> io::Result<Arc<RootCertStore>> {
@@ -26,9 +71,8 @@ pub(crate) fn roots(pem: &[u8]) -> io::Result<Arc<RootCertStore>> {
 }
 
 /// The authorities of the system. They are kept once they were found, as a program may have thousands of links.
-#[cfg(any(feature = "websocket", feature = "sequencer-postgres-tls"))]
-pub(crate) fn system_roots() -> io::Result<Arc<RootCertStore>> {
-    static FOUND: std::sync::OnceLock<Arc<RootCertStore>> = std::sync::OnceLock::new();
+fn system_roots() -> io::Result<Arc<RootCertStore>> {
+    static FOUND: OnceLock<Arc<RootCertStore>> = OnceLock::new();
     if let Some(roots) = FOUND.get() {
         return Ok(Arc::clone(roots));
     }
@@ -45,7 +89,8 @@ pub(crate) fn certificates(pem: &[u8]) -> io::Result<Vec<CertificateDer<'static>
     if found.is_empty() { Err(invalid("there is no certificate in the PEM text")) } else { Ok(found) }
 }
 
-pub(super) fn private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
+#[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "a client of etcd has no certificate"))]
+pub(crate) fn private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
     PrivateKeyDer::from_pem_slice(pem).map_err(|_| invalid("there is no unencrypted private key in the PEM text"))
 }
 

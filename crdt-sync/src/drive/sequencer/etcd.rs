@@ -3,16 +3,15 @@
 // makes three kinds of requests, with the HTTP client that the relay has anyway.
 
 use std::fmt;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 use ureq::Agent;
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
 use super::{Page, Sequencer};
-use crate::drive::net::crypto;
+use crate::drive::net::http;
+use crate::drive::net::trust::{self, Authorities};
 use crate::types::{ScopeId, SequencerError};
 
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
@@ -50,19 +49,16 @@ impl Etcd {
         if members.is_empty() || !members.iter().all(|url| url.starts_with("http://") || url.starts_with("https://")) {
             return Err(SequencerError::Setup("etcd needs addresses that begin with http:// or https://".into()));
         }
-        Ok(Self { members, agent: agent(RootCerts::WebPki), login: None, token: None })
+        Ok(Self { members, agent: agent(Authorities::System), login: None, token: None })
     }
 
-    /// Trusts these certificates, in PEM form, instead of the public authorities.
+    /// Trusts these certificates, in PEM form, instead of the authorities of the system.
     ///
     /// # Errors
     /// If the text is not a list of certificates.
     pub fn trust(self, pem: &[u8]) -> Result<Self, SequencerError> {
-        let certificate = |item| if let Ok(PemItem::Certificate(one)) = item { Some(one) } else { None };
-        let roots: Option<Vec<Certificate<'static>>> = parse_pem(pem).map(certificate).collect();
-        let roots = roots.filter(|roots| !roots.is_empty());
-        let roots = roots.ok_or_else(|| SequencerError::Setup("the text is not a list of PEM certificates".into()))?;
-        Ok(Self { agent: agent(RootCerts::Specific(Arc::new(roots))), ..self })
+        let roots = trust::roots(pem).map_err(|error| SequencerError::Setup(error.to_string()))?;
+        Ok(Self { agent: agent(Authorities::Given(roots)), ..self })
     }
 
     /// Logs in as this user of etcd, who must be allowed to read and write the prefix `crdt/`. While etcd has
@@ -168,12 +164,11 @@ fn without_secrets(url: &str) -> String {
     }
 }
 
-/// Builds the HTTP client, which trusts `roots`. It uses no proxy and follows no redirect. It returns answers with an
+/// Builds the HTTP client, which trusts `authorities`. It uses no proxy and follows no redirect. It returns answers with an
 /// error status as they are, as etcd gives the reason in their body.
-fn agent(roots: RootCerts) -> Agent {
-    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(crypto::provider());
-    let config = Agent::config_builder().tls_config(tls.root_certs(roots).build());
-    config.http_status_as_error(false).max_redirects(0).proxy(None).build().new_agent()
+fn agent(authorities: Authorities) -> Agent {
+    let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).proxy(None);
+    http::agent(config.build(), authorities)
 }
 
 fn head_key(scope: ScopeId) -> String {

@@ -15,9 +15,10 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
+use ureq::Agent;
 
 use super::access::{Access, Name, Pass, is_in_milliseconds, moment};
-use super::agent::Agent;
+use super::agent::agent_for;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{RelayConfigError, RelayHook};
 use crate::types::ScopeId;
@@ -70,7 +71,7 @@ enum Answered {
 impl Hook {
     /// Sets up the HTTP client for the hook. Fails if its `authority` file can't be used.
     pub(crate) fn new(config: &RelayHook) -> Result<Self, RelayConfigError> {
-        let agent = Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
+        let agent = agent_for(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
         Ok(Self { agent, url: config.url.as_str().into(), questions: Semaphore::new(QUESTIONS_MAX) })
     }
 
@@ -97,7 +98,7 @@ impl Hook {
 /// The inner result is the hook's verdict. The outer error says that the hook has failed, and has given none.
 fn post_question(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, CloseReason>, String> {
     let question = serde_json::to_vec(question).map_err(|error| error.to_string())?;
-    let sent = agent.post(url).content_type("application/json; charset=utf-8").send(&question);
+    let sent = agent.post(url).content_type("application/json; charset=utf-8").send(&question[..]);
     let mut response = sent.map_err(|error| error.to_string())?;
     let status = response.status().as_u16();
     let body = response.body_mut().with_config().limit(ANSWER_BYTES_MAX);

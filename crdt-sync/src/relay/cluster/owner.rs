@@ -20,6 +20,7 @@ use super::Cluster;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::GREETING_WITHIN;
 use crate::drive::net::buffers::{Buffered, Buffers};
+use crate::drive::net::trust::Authorities;
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{Link, Route, SharedSocket};
 use crate::relay::base::budget::Shortage;
@@ -128,8 +129,8 @@ impl Cluster {
     pub(super) async fn dial(&self, member: &Member, purpose: &str) -> std::io::Result<ToOwner> {
         let socket = self.to_owners.socket_to(member, &self.documents.budget.buffers());
         let mut route = Route::from(member.address.clone());
-        route.authority =
-            self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
+        let authority = self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
+        route.authorities = Authorities::of(authority.as_deref());
         let mut headers = HeaderMap::new();
         headers.insert(FOR_OWNER, member.secret.parse().map_err(std::io::Error::other)?);
         let label = Label { name: String::new(), purpose: purpose.to_owned() };

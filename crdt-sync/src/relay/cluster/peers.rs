@@ -17,7 +17,7 @@ use super::SEATS;
 use super::progress::Progress;
 use crate::drive::net::buffers::Buffers;
 use crate::drive::net::tcp::Service;
-use crate::drive::net::trust;
+use crate::drive::net::trust::{self, Authorities};
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
 use crate::relay::config::{RelayConfigError, RelayPeer};
@@ -134,7 +134,7 @@ impl Peers {
     /// Links share one socket for each [`SocketKey`], as the headers of a socket can't change once it is open.
     fn route_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
         let mut route = Route::from(peer.address.clone());
-        route.authority.clone_from(&peer.authority);
+        route.authorities = Authorities::of(peer.authority.as_deref());
         let seats = self.progress.seats();
         let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
         let socket = sockets.entry((peer.address.clone(), peer.authority.clone(), seats.clone()));

@@ -65,7 +65,7 @@ pub struct RelayHook {
     /// The URL, which begins with `http://` or `https://`.
     pub url: String,
     /// A PEM file with the certificates of the authority that signed the server's certificate. Default: those of the
-    /// system, and the usual public ones.
+    /// system.
     pub authority: Option<PathBuf>,
     /// After how many seconds the relay asks about an open connection again. With 0, it asks only after a reload, or if an admin
     /// wants that. Default: 300.

@@ -21,7 +21,7 @@ pub struct RelayWebhook {
     pub secrets: Tokens,
     /// The least time between two reports about one document. Default: 1,000.
     pub interval_ms: Option<u32>,
-    /// A PEM file with the authority that signed the server's certificate. Default: those of the system, and the usual public ones.
+    /// A PEM file with the authority that signed the server's certificate. Default: those of the system.
     pub authority: Option<PathBuf>,
 }
 

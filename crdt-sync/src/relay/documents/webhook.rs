@@ -21,11 +21,12 @@ use ring::hmac;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
+use ureq::Agent;
 use ureq::http::StatusCode;
 
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::relay::auth::agent::Agent;
+use crate::relay::auth::agent::agent_for;
 use crate::relay::base::warnings::{Topic, Warnings};
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfigError, RelayWebhook};
@@ -119,7 +120,7 @@ impl Webhook {
     /// Validates the table `[webhook]`, and sets up the HTTP client and the signing keys.
     pub(crate) fn new(config: &RelayWebhook) -> Result<Arc<Self>, RelayConfigError> {
         Ok(Arc::new(Self {
-            agent: Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?,
+            agent: agent_for(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?,
             url: config.url.clone(),
             keys: config.keys().map_err(|why| RelayConfigError::Contradiction(why.to_owned()))?,
             interval: Duration::from_millis(config.interval_ms.unwrap_or(1_000).into()),

@@ -132,7 +132,7 @@ async fn relays_enter_a_hosted_account_with_a_creds_file_and_certificates() {
     let block = |name, text| format!("-----BEGIN {name}-----\n{text}\n------END {name}------");
     fs::write(&creds, [block("NATS USER JWT", token), block("USER NKEY SEED", user.seed().unwrap())].join("\n\n"))
         .unwrap();
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let made = crate::endpoint::like_openssl();
     fs::write(&pem, made.cert.pem()).unwrap();
     fs::write(&key, made.signing_key.serialize_pem()).unwrap();
     let limits =
@@ -168,6 +168,17 @@ async fn the_seed_of_an_nkey_logs_in() {
     let nats = Nats::new(&format!("nats://127.0.0.1:{}", server.port)).unwrap();
     round_trip(&nats.clone().credentials(&seed).unwrap()).await.unwrap();
     assert_refused(&nats, "authorization").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs nats-server"]
+async fn a_client_with_an_authority_or_a_secure_address_refuses_a_server_without_tls() {
+    let (server, pem) = (Server::with("jetstream { STORE }".to_owned()).await, tempfile::NamedTempFile::new().unwrap());
+    fs::write(&pem, crate::endpoint::like_openssl().cert.pem()).unwrap();
+    let at = |scheme: &str| Nats::new(&format!("{scheme}://127.0.0.1:{}", server.port)).unwrap();
+    round_trip(&at("nats")).await.unwrap();
+    assert_refused(&at("nats").authority(&pem).unwrap(), "TLS").await;
+    assert_refused(&at("tls"), "TLS").await;
 }
 
 #[test]

@@ -47,6 +47,32 @@ test("the hook and webhooks trust the authority of SSL_CERT_FILE, and no other p
   await until(() => app.heard.includes("/webhook"), "a webhook");
 });
 
+test("the hook and webhooks trust the manual's self-signed certificate as their authority, and no other", async (context) => {
+  const relay = await makeApi(context);
+  const [ours, other] = ["ours", "other"].map((name) => {
+    const [key, cert] = [relay.file(`${name}.key`), relay.file(`${name}.pem`)];
+    const line = "req -x509 -newkey rsa:2048 -nodes -days 7 -subj /CN=localhost -addext subjectAltName=DNS:localhost,IP:127.0.0.1";
+    execFileSync("openssl", [...line.split(" "), "-keyout", key, "-out", cert], { stdio: "pipe" });
+    return { key: readFileSync(key), cert: readFileSync(cert) };
+  });
+  const app = await listen(context, https.createServer(ours));
+  relay.configure(callbacks(`https://127.0.0.1:${app.port}`).replaceAll("\nurl", '\nauthority = "ca.pem"\nurl'));
+  writeFileSync(relay.file("ca.pem"), other.cert);
+  await relay.start();
+  assert.deepEqual([(await relay.count("a", { token: "ines" })).status, app.heard], [503, []]);
+
+  writeFileSync(relay.file("ca.pem"), ours.cert);
+  assert.equal((await relay.count("a", { token: "ines" })).status, 200);
+  await until(() => app.heard.includes("/webhook"), "a webhook");
+});
+
+test("--check names the remedy if the system has no authority for the hook", async (context) => {
+  const relay = await makeApi(context, 'hook.url = "https://127.0.0.1:1/"\n');
+  writeFileSync(relay.file("none.pem"), "");
+  Object.assign(relay.env, { SSL_CERT_FILE: relay.file("none.pem"), SSL_CERT_DIR: undefined });
+  assert.match(relay.command("--check", relay.config).stderr, /ca-certificates/);
+});
+
 test("plain HTTP goes only through a proxy that is meant for it", async (context) => {
   const [app, proxy] = [await listen(context, http.createServer()), await listen(context, http.createServer())];
   // This address leads to the same computer, but the relay does not take it for that.

@@ -1,11 +1,7 @@
 //! libpq's options for TLS.
 
 #[cfg(feature = "sequencer-postgres-tls")]
-mod certificate;
-#[cfg(feature = "sequencer-postgres-tls")]
 mod connector;
-#[cfg(feature = "sequencer-postgres-tls")]
-mod verifier;
 
 use tokio_postgres::config::SslMode;
 

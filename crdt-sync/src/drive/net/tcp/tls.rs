@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream as ClientStream;
-use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::{DEFAULT_VERSIONS, ServerConfig};
 use tokio_rustls::server::TlsStream as ServerStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::drive::net::crypto;
-use crate::drive::net::trust::{self, certificates, invalid, private_key};
+use crate::drive::net::trust::{self, Authorities, Check, certificates, invalid, private_key};
 
 /// Mutual TLS: only peers with a certificate of the given authority can connect.
 ///
@@ -56,7 +56,9 @@ impl Tls {
             .with_single_cert(certificates(certificate)?, private_key(key)?)
             .map_err(invalid)?;
 
-        let client = trust::client(roots, Some((certificate, key)))?;
+        let client = trust::client(Check::Full(Authorities::Given(roots)), DEFAULT_VERSIONS)?
+            .with_client_auth_cert(certificates(certificate)?, private_key(key)?)
+            .map_err(invalid)?;
         Ok(Self {
             acceptor: TlsAcceptor::from(Arc::new(server)),
             connector: TlsConnector::from(Arc::new(client)),

@@ -79,7 +79,7 @@ impl Endpoint {
         if !self.route.is_secure() {
             return Err(trust::invalid("only a wss:// URL is checked against certificates"));
         }
-        self.route.roots = Some(trust::roots(pem)?);
+        self.route.authorities = trust::Authorities::Given(trust::roots(pem)?);
         self.socket = Arc::default();
         Ok(self)
     }

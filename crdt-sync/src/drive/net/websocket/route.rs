@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 #[cfg(feature = "tls")]
-use tokio_rustls::rustls::{RootCertStore, pki_types::ServerName};
+use tokio_rustls::rustls::{DEFAULT_VERSIONS, pki_types::ServerName};
 use tokio_tungstenite::client_async_with_config;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, Uri, header};
@@ -16,18 +16,14 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, Uri, header};
 use super::{Link, bounds, io_error};
 use crate::drive::net::GREETING_WITHIN;
 #[cfg(feature = "tls")]
-use crate::drive::net::trust;
+use crate::drive::net::trust::{self, Authorities, Check};
 use crate::types::Limits;
 
 #[derive(Clone)]
 pub(crate) struct Route {
     pub(super) url: String,
-    /// In place of the authorities of the system.
     #[cfg(feature = "tls")]
-    pub(super) roots: Option<Arc<RootCertStore>>,
-    /// A file with such certificates. It is read for each socket, so it can be replaced.
-    #[cfg(feature = "tls")]
-    pub(crate) authority: Option<std::path::PathBuf>,
+    pub(crate) authorities: Authorities,
 }
 
 /// A connection, with or without TLS.
@@ -41,9 +37,7 @@ impl From<String> for Route {
         Self {
             url: if address.contains("://") { address } else { format!("ws://{address}/") },
             #[cfg(feature = "tls")]
-            roots: None,
-            #[cfg(feature = "tls")]
-            authority: None,
+            authorities: Authorities::System,
         }
     }
 }
@@ -105,11 +99,7 @@ impl Route {
     async fn secure(&self, line: Box<dyn Line>, url: &Uri) -> io::Result<Box<dyn Line>> {
         let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(trust::invalid)?;
-        let roots = match &self.authority {
-            Some(file) => trust::roots(&std::fs::read(file)?),
-            None => self.roots.clone().map_or_else(trust::system_roots, Ok),
-        };
-        let config = trust::client(roots?, None)?;
+        let config = trust::client(Check::Full(self.authorities.clone()), DEFAULT_VERSIONS)?.with_no_client_auth();
         Ok(Box::new(tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, line).await?))
     }
 }

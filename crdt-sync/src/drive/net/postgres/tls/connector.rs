@@ -6,13 +6,12 @@ use std::sync::Arc;
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio_rustls::rustls::{ClientConfig, version};
+use tokio_rustls::rustls::version;
 
-use super::certificate::Certificate;
-use super::verifier::Verifier;
 use super::{Mode, Tls};
 use crate::drive::net::crypto;
-use crate::drive::net::trust::{self, invalid};
+use crate::drive::net::trust::certificate::Certificate;
+use crate::drive::net::trust::{self, Authorities, Check, invalid};
 
 impl Tls {
     /// Builds the connector: the versions of TLS, the check of the server's certificate that the mode asks for, and the
@@ -21,22 +20,21 @@ impl Tls {
         let provider = crypto::provider();
         let versions = [(&version::TLS13, !self.forbids_1_3), (&version::TLS12, !self.forbids_1_2)];
         let versions = Vec::from_iter(versions.into_iter().filter_map(|(it, is_allowed)| is_allowed.then_some(it)));
-        let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
-        let builder = builder.with_protocol_versions(&versions).map_err(invalid)?;
-        let builder = match (self.authority.as_deref(), self.mode) {
-            // The system's authorities are trusted. Anybody can get some certificate from those, so the host's name is
-            // checked even with `verify-ca`, by the rules of the web.
+
+        // libpq's rules apply: the chain is checked if there is a file of authorities, and the name only with
+        // `verify-full`.
+        let given = |file: &str| io::Result::Ok(Authorities::Given(trust::roots(&read(file)?)?));
+        let check = match (self.authority.as_deref(), self.mode) {
             (Some("system"), _) | (None, Mode::VerifyCa | Mode::VerifyFull) => {
-                builder.with_root_certificates(trust::system_roots()?)
+                // A system without authorities is reported as a mistake of the setup.
+                Authorities::System.roots()?;
+                Check::Full(Authorities::System)
             }
-            // libpq's rules apply: the chain is checked if there is a file of authorities, and the name only with
-            // `verify-full`.
-            (file, mode) => builder.dangerous().with_custom_certificate_verifier(Arc::new(Verifier {
-                roots: file.map(|file| trust::roots(&read(file)?)).transpose()?,
-                checks_name: mode == Mode::VerifyFull,
-                algorithms: provider.signature_verification_algorithms,
-            })),
+            (Some(file), Mode::VerifyFull) => Check::Full(given(file)?),
+            (Some(file), _) => Check::Chain(given(file)?),
+            (None, _) => Check::KeyOnly,
         };
+        let builder = trust::client(check, &versions)?;
 
         let mut config = match (&self.certificate, &self.key) {
             _ if self.withholds_certificate => builder.with_no_client_auth(),

@@ -1,6 +1,7 @@
-//! Checks a server's certificate as libpq does.
+//! Checks a server's certificate: by the rules of the web for the system's authorities, and as curl and libpq do for
+//! those that the operator names.
 //!
-//! PostgreSQL's own manual makes certificates that webpki refuses: those of version 1, a self-signed authority as the server's own,
+//! `openssl req` makes certificates that webpki refuses: those of version 1, a self-signed authority as the server's own,
 //! and those with their name only in the subject. webpki checks all others. For these few, this file follows the chain itself, and
 //! refuses whatever it does not understand.
 
@@ -8,21 +9,22 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use tokio_rustls::rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
-use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use tokio_rustls::rustls::{
+    CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme,
+};
 
 use super::certificate::{Certificate, is_signature};
+use super::{Authorities, Check};
 
 /// As in webpki.
 const INTERMEDIATES_MAX: u8 = 6;
 
-/// Without roots, this is the check of `require`: the server only has to own the key of its certificate.
 #[derive(Debug)]
 pub(super) struct Verifier {
-    pub(super) roots: Option<Arc<RootCertStore>>,
-    pub(super) checks_name: bool,
+    pub(super) check: Check,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -119,7 +121,21 @@ impl ServerCertVerifier for Verifier {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let Some(roots) = &self.roots else { return Ok(ServerCertVerified::assertion()) };
+        let (authorities, checks_name) = match &self.check {
+            Check::Full(authorities) => (authorities, true),
+            Check::Chain(authorities) => (authorities, false),
+            Check::KeyOnly => return Ok(ServerCertVerified::assertion()),
+        };
+        let roots = &authorities.roots().map_err(|error| Error::Other(OtherError(Arc::new(error))))?;
+
+        // Anybody can get some certificate from the system's authorities, so the name is always checked.
+        if matches!(authorities, Authorities::System) {
+            let parsed = certificate.try_into()?;
+            verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, self.algorithms.all)?;
+            verify_server_name(&parsed, host)?;
+            return Ok(ServerCertVerified::assertion());
+        }
+
         let server = parse(certificate)?;
         let chain = Vec::from_iter(intermediates.iter().flat_map(parse));
         // webpki does not read `keyUsage`, neither of a server nor of an issuer.
@@ -137,7 +153,7 @@ impl ServerCertVerifier for Verifier {
             self.check_chain(&server, &chain, roots, now)?;
         }
 
-        if self.checks_name {
+        if checks_name {
             let is_constrained = chain.len() < intermediates.len()
                 || chain.iter().any(|issuer| issuer.has_name_constraints)
                 || roots.roots.iter().any(|root| root.name_constraints.is_some());

@@ -11,7 +11,7 @@ use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage, KeyUsage, NameCon
 use x509_cert::{TbsCertificate, Version};
 
 #[derive(Default)]
-pub(super) struct Certificate<'a> {
+pub(crate) struct Certificate<'a> {
     pub(super) is_version_3: bool,
     /// The part that the issuer has signed.
     signed: &'a [u8],
@@ -26,7 +26,7 @@ pub(super) struct Certificate<'a> {
     pub(super) not_after: u64,
     /// The content of `subjectPublicKeyInfo`, and the same with its tag and length.
     pub(super) key: Vec<u8>,
-    pub(super) key_element: Vec<u8>,
+    pub(crate) key_element: Vec<u8>,
     pub(super) dns_names: Vec<Vec<u8>>,
     pub(super) ip_addresses: Vec<Vec<u8>>,
     pub(super) is_authority: bool,
@@ -42,7 +42,7 @@ pub(super) struct Certificate<'a> {
 impl<'a> Certificate<'a> {
     /// Parses a certificate in DER, without verifying it. Fails if it is malformed, or names two different algorithms
     /// for its signature.
-    pub(super) fn parse(bytes: &'a [u8]) -> der::Result<Self> {
+    pub(crate) fn parse(bytes: &'a [u8]) -> der::Result<Self> {
         // A signature covers the very bytes that were sent, so these three parts are not decoded and encoded again.
         let (signed, algorithm, signature) = AnyRef::from_der(bytes)?
             .sequence(|parts| Ok((parts.tlv_bytes()?, AnyRef::decode(parts)?, BitStringRef::decode(parts)?)))?;
