@@ -73,6 +73,17 @@ test("--check names the remedy if the system has no authority for the hook", asy
   assert.match(relay.command("--check", relay.config).stderr, /ca-certificates/);
 });
 
+test("the password in the URL of the hook and of webhooks arrives decoded", async (context) => {
+  const [server, logins, password] = [http.createServer(), {}, "k9/Zq+w4==@%41"];
+  server.on("request", ({ url, headers }) => (logins[url] = headers.authorization));
+  const app = await listen(context, server);
+  const relay = await startApi(context, API + callbacks(`http://relay:${encodeURIComponent(password)}@127.0.0.1:${app.port}`));
+  await relay.count("a", { token: "ines" });
+  await until(() => app.heard.includes("/webhook"), "a webhook");
+  const login = `Basic ${btoa(`relay:${password}`)}`;
+  assert.deepEqual(logins, { "/hook": login, "/webhook": login });
+});
+
 test("plain HTTP goes only through a proxy that is meant for it", async (context) => {
   const [app, proxy] = [await listen(context, http.createServer()), await listen(context, http.createServer())];
   // This address leads to the same computer, but the relay does not take it for that.
