@@ -193,7 +193,7 @@ impl Relay {
             documents: Arc::clone(&documents),
             cluster: Arc::clone(&cluster),
             clients: Arc::clone(&clients),
-            requests: Box::new(move |purpose, link| Box::pin(Arc::clone(&answering).answer_relay(purpose, link))),
+            requests: Box::new(move |label, link| Box::pin(Arc::clone(&answering).answer_relay(label, link))),
             settings: settings.subscribe(),
             closing: closing.subscribe(),
         });

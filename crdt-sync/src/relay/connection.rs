@@ -107,8 +107,8 @@ impl Connection {
     }
 }
 
-/// Answers what another relay asks on a channel with this purpose.
-pub(crate) type Requests = Box<dyn Fn(String, Link) -> BoxFuture<'static, ()> + Send + Sync>;
+/// Answers what another relay asks on a channel with this label.
+pub(crate) type Requests = Box<dyn Fn(mux::Label, Link) -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// Serves WebSockets.
 pub(crate) struct Connections {

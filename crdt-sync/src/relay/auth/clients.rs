@@ -13,7 +13,8 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::sync::{Notify, watch};
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Notify, broadcast};
 
 use super::access::{Access, Pass};
 use crate::drive::core::watch::Watch;
@@ -31,6 +32,8 @@ const WRONG_TOKENS: Rate = Rate { amount: 1, per: Duration::from_secs(1), burst:
 const WRONG_TOKENS_WAIT_MAX: Duration = Duration::from_secs(5);
 /// No frame waits longer for the rates of its client.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// A connection that falls behind by more of an admin's selections counts as selected.
+const SELECTIONS_MAX: usize = 256;
 
 /// Whose use is counted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -77,8 +80,23 @@ pub(crate) struct Clients {
     started: Instant,
     table: Watch<Table>,
     hashes: RandomState,
-    /// Changes when an admin wants all of them judged again.
-    pub(crate) refresh: watch::Sender<()>,
+    /// Tells which of them an admin wants judged again.
+    pub(crate) refresh: broadcast::Sender<Arc<Selection>>,
+}
+
+/// The connections of a user, those to a document, or those that are both. The default selects all.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Selection {
+    pub(crate) user: Option<String>,
+    /// The name of the document.
+    pub(crate) document: Option<String>,
+}
+
+impl Selection {
+    pub(crate) fn includes(&self, pass: &Pass, document: ScopeId) -> bool {
+        (self.user.is_none() || self.user == pass.user)
+            && self.document.as_deref().is_none_or(|name| ScopeId::named(name) == document)
+    }
 }
 
 #[derive(Default)]
@@ -127,7 +145,7 @@ impl Clients {
             started: Instant::now(),
             table: Watch::default(),
             hashes: RandomState::new(),
-            refresh: watch::Sender::new(()),
+            refresh: broadcast::Sender::new(SELECTIONS_MAX),
         })
     }
 

@@ -192,8 +192,9 @@ impl Cluster {
     /// when the link ends, with the peer's close code if there is one.
     async fn read_catalog(&self, address: &str) -> io::Result<Option<CloseCode>> {
         let state = &self.peers.progress.state;
-        let mut link =
-            self.wait_for_peer(address, Box::pin(self.peers.open(address, FOR_CATALOG, &Limits::default()))).await?;
+        let mut link = self
+            .wait_for_peer(address, Box::pin(self.peers.open(address, FOR_CATALOG, "", &Limits::default())))
+            .await?;
         let mut is_first_page = true;
         let mut is_listed = false;
         loop {

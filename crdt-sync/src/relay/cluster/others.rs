@@ -1,4 +1,4 @@
-//! Asks all other relays something for an admin. The purpose of a channel is the whole question.
+//! Asks all other relays something for an admin. The label of a channel is the whole question.
 //!
 //! The other relays are the *peers* of the configuration, and the *members* that share this relay's database.
 
@@ -16,7 +16,7 @@ use crate::types::Limits;
 
 /// What the status page shows of a relay.
 pub(crate) const STATUS: &str = "status";
-/// Has a relay judge its clients again.
+/// Has a relay judge its clients again. The subject says which.
 pub(crate) const REFRESH: &str = "refresh";
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
@@ -27,18 +27,19 @@ impl Cluster {
         read_json(channel, &mut self.documents.budget.buffers().empty()).await.ok()?
     }
 
-    /// Asks all peers and members the question `purpose`, and returns each one's address and answer. One that is out of
+    /// Asks all peers and members the question `purpose` about `subject`, and returns each one's address and answer. One that is out of
     /// reach, or runs an earlier release, has no answer.
-    pub(crate) async fn ask_others(&self, purpose: &'static str) -> Vec<(String, Option<Json>)> {
+    pub(crate) async fn ask_others(&self, purpose: &'static str, subject: &str) -> Vec<(String, Option<Json>)> {
         let members = timeout(ANSWER_WITHIN, self.documents.repository.run(|repository| Ok(repository.others()))).await;
         let of_member = |member: Member| async move {
-            let answer = async { self.read_answer(&mut self.dial(&member, purpose).await.ok()?.channel).await };
+            let answer =
+                async { self.read_answer(&mut self.dial(&member, purpose, subject).await.ok()?.channel).await };
             let answer = timeout(ANSWER_WITHIN, answer).await.ok().flatten();
             (member.address, answer)
         };
         let of_peer = |address: String| async move {
             let answer = async {
-                self.read_answer(&mut self.peers.open(&address, purpose, &Limits::default()).await.ok()?).await
+                self.read_answer(&mut self.peers.open(&address, purpose, subject, &Limits::default()).await.ok()?).await
             };
             let answer = timeout(ANSWER_WITHIN, answer).await.ok().flatten();
             (address, answer)

@@ -102,7 +102,7 @@ impl Cluster {
                 reason_at_timeout = CloseReason::OWNER_UNREACHABLE;
                 tokio::select! {
                     () = member.gone() => reason_at_timeout = CloseReason::MOVED,
-                    dialled = self.dial(&member, purpose) => match dialled {
+                    dialled = self.dial(&member, purpose, "") => match dialled {
                         Ok(to_owner) => return Ok(Location::AtOwner(to_owner)),
                         Err(error) => {
                             member.note_unreachable();
@@ -126,14 +126,14 @@ impl Cluster {
 
     /// Opens a channel for `purpose` to another relay, and authenticates with that relay's secret. It records the
     /// attempt and its success, from which unreachable relays are detected.
-    pub(super) async fn dial(&self, member: &Member, purpose: &str) -> std::io::Result<ToOwner> {
+    pub(super) async fn dial(&self, member: &Member, purpose: &str, subject: &str) -> std::io::Result<ToOwner> {
         let socket = self.to_owners.socket_to(member, &self.documents.budget.buffers());
         let mut route = Route::from(member.address.clone());
         let authority = self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
         route.authorities = Authorities::of(authority.as_deref());
         let mut headers = HeaderMap::new();
         headers.insert(FOR_OWNER, member.secret.parse().map_err(std::io::Error::other)?);
-        let label = Label { name: String::new(), purpose: purpose.to_owned() };
+        let label = Label { name: subject.to_owned(), purpose: purpose.to_owned() };
         self.reachability.note_dial(member);
         let channel = socket.open(&route, headers, label, &Limits::default()).await?;
         self.reachability.note_reached(member);

@@ -117,11 +117,13 @@ impl Peers {
         self: &Arc<Self>,
         address: &str,
         why: &'static str,
+        subject: &str,
         limits: &Limits,
     ) -> std::io::Result<websocket::Link> {
         let peer =
             self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
-        let (route, greeting) = self.route_to(&peer, ScopeId::from_bytes([0; 16]), why);
+        let (route, mut greeting) = self.route_to(&peer, ScopeId::from_bytes([0; 16]), why);
+        greeting.subject = subject.to_owned();
         websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
             if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
                 greeting.failed(error);
@@ -139,7 +141,18 @@ impl Peers {
         let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
         let socket = sockets.entry((peer.address.clone(), peer.authority.clone(), seats.clone()));
         let socket = Arc::clone(socket.or_insert_with(|| SharedSocket::counting_in(&self.buffers)));
-        (route, ToPeer { peers: Arc::clone(self), socket, seats, address: peer.address.clone(), document, why })
+        (
+            route,
+            ToPeer {
+                peers: Arc::clone(self),
+                socket,
+                seats,
+                address: peer.address.clone(),
+                document,
+                why,
+                subject: String::new(),
+            },
+        )
     }
 
     /// Logs that a link to `address` has failed, at most once a minute for each address.
@@ -188,6 +201,8 @@ struct ToPeer {
     address: String,
     document: ScopeId,
     why: &'static str,
+    /// What a channel without a document is about.
+    subject: String,
 }
 
 impl Greeting for ToPeer {
@@ -216,7 +231,7 @@ impl Greeting for ToPeer {
     }
 
     fn channel(&self) -> Option<(&SharedSocket, Label)> {
-        let name = self.peers.rooms.name_of(self.document).unwrap_or_default();
+        let name = self.peers.rooms.name_of(self.document).unwrap_or_else(|| self.subject.clone());
         Some((&self.socket, Label { name, purpose: self.why.to_owned() }))
     }
 

@@ -144,7 +144,7 @@ impl Cluster {
 
     /// Dials another relay as a test, and returns whether it was reached in time. A failure is recorded and logged.
     async fn probe(&self, member: &Member) -> bool {
-        let dialled = timeout(PROBE_WITHIN, self.dial(member, STATUS)).await;
+        let dialled = timeout(PROBE_WITHIN, self.dial(member, STATUS, "")).await;
         let Err(error) = dialled.map_err(io::Error::from).flatten() else { return true };
         member.note_unreachable();
         self.peers.warn(&member.address, &error);

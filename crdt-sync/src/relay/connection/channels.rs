@@ -104,7 +104,7 @@ impl Connections {
             let serve = Box::pin(async move {
                 if is_request {
                     permit.keep();
-                    (server.requests)(caller.asked.label.purpose.clone(), Box::new(channel)).await;
+                    (server.requests)(caller.asked.label.clone(), Box::new(channel)).await;
                 } else {
                     server.serve_document(Box::new(channel), Ok(None), &mut permit, &caller).await;
                 }

@@ -7,13 +7,14 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::broadcast;
+use tokio::sync::broadcast::error::RecvError;
 use tokio::time::sleep;
 
 use super::{Connection, Connections};
 use crate::drive::core::random::random;
 use crate::relay::auth::access::Pass;
-use crate::relay::auth::clients::Clients;
+use crate::relay::auth::clients::{Clients, Selection};
 use crate::relay::auth::hook::Question;
 use crate::relay::auth::settings::{CurrentSettings, Settings};
 use crate::relay::auth::signed::time_until;
@@ -29,7 +30,7 @@ const NOT_FOUND_MAX: u8 = 30;
 /// What may change the verdict on a client.
 pub(super) struct Changes {
     settings: CurrentSettings,
-    refresh: watch::Receiver<()>,
+    refresh: broadcast::Receiver<Arc<Selection>>,
 }
 
 impl Changes {
@@ -51,12 +52,13 @@ impl Changes {
     async fn next_verdict(&mut self, connection: &Connection, due: Option<Duration>) -> Result<Pass, CloseReason> {
         tokio::select! {
             Ok(()) = self.settings.changed(), if !connection.is_forwarded => {}
-            Ok(()) = self.refresh.changed(), if !connection.is_forwarded => {}
+            () = selected(&mut self.refresh, connection), if !connection.is_forwarded => {}
             () = after(due) => {}
         }
 
+        // One check answers all that has asked for it so far.
         let current = self.settings.borrow_and_update().clone();
-        self.refresh.mark_unchanged();
+        self.refresh = self.refresh.resubscribe();
 
         // The link was set up under the old value, so the client has to connect again.
         if current.config.trust_writers != connection.trusts_writers {
@@ -113,6 +115,17 @@ impl Connections {
                 }
                 _ => return CloseReason::RULES_CHANGED,
             }
+        }
+    }
+}
+
+/// Resolves when an admin has selected this connection, or may have done so in a request that was missed.
+async fn selected(requests: &mut broadcast::Receiver<Arc<Selection>>, connection: &Connection) {
+    loop {
+        match requests.recv().await {
+            Ok(selection) if !selection.includes(&connection.pass, connection.document) => {}
+            Ok(_) | Err(RecvError::Lagged(_)) => return,
+            Err(RecvError::Closed) => pending().await,
         }
     }
 }

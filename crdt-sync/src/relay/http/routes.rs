@@ -18,7 +18,7 @@ use super::query::Query;
 use super::reply::Reply;
 use super::versions::request as versions;
 use super::{Api, request};
-use crate::relay::auth::clients::ConnectionPermit;
+use crate::relay::auth::clients::{ConnectionPermit, Selection};
 use crate::relay::auth::settings::Settings;
 
 pub(super) fn router() -> Router {
@@ -128,9 +128,12 @@ async fn status(call: Call, query: Query) -> Outcome {
     Ok(call.api().report_status().await)
 }
 
-async fn refresh(call: Call, query: Query) -> Outcome {
+async fn refresh(call: Call, mut query: Query) -> Outcome {
+    // An empty text is a variable that was not set. It would select nobody, and the admin would not notice.
+    let mut name = |parameter| query.take(parameter, "a name", |text| (!text.is_empty()).then(|| text.to_owned()));
+    let selection = Selection { user: name("user")?, document: name("document")? };
     query.end().and_then(|()| call.caller())?.as_admin().await?;
-    Ok(call.api().refresh_access().await)
+    Ok(call.api().refresh_access(selection).await)
 }
 
 async fn list(call: Call, query: Query) -> Outcome {

@@ -15,6 +15,8 @@ use super::reply::Reply;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::websocket::Link;
+use crate::drive::net::websocket::mux::Label;
+use crate::relay::auth::clients::Selection;
 use crate::relay::base::lag::Lag;
 use crate::relay::base::webhook_payload::timestamp;
 use crate::relay::cluster::others::{REFRESH, STATUS};
@@ -70,7 +72,7 @@ impl Api {
         let rooms: Vec<_> = rooms.into_iter().take(ROOMS_MAX).map(|(id, name, writers, readers)| {
             json!({ "id": id.to_string(), "name": name, "writers": writers, "readers": readers })
         }).collect();
-        let (mut status, others) = tokio::join!(self.summary(), self.cluster.ask_others(STATUS));
+        let (mut status, others) = tokio::join!(self.summary(), self.cluster.ask_others(STATUS, ""));
         let other = |(address, answer): (String, Option<Json>)| json!({ "address": address, "status": answer });
         status["clients"] = rooms.into();
         status["samples"] = json!(self.history.0.read(Clone::clone));
@@ -99,10 +101,12 @@ impl Api {
         })
     }
 
-    /// Has all relays judge their open connections again.
-    pub(super) async fn refresh_access(&self) -> Reply {
-        self.clients.refresh.send_replace(());
-        let others = self.cluster.ask_others(REFRESH).await;
+    /// Has all relays judge the selected connections again.
+    pub(super) async fn refresh_access(&self, selection: Selection) -> Reply {
+        let subject = json!(selection).to_string();
+        // It fails only if nobody is connected.
+        let _ = self.clients.refresh.send(Arc::new(selection));
+        let others = self.cluster.ask_others(REFRESH, &subject).await;
         let missed =
             Vec::from_iter(others.iter().filter(|(_, answer)| answer.is_none()).map(|(address, _)| &**address));
         if missed.is_empty() {
@@ -113,11 +117,13 @@ impl Api {
     }
 
     /// Answers what another relay asks on a channel.
-    pub(crate) async fn answer_relay(self: Arc<Self>, purpose: String, mut link: Link) {
-        let answer = match &*purpose {
+    pub(crate) async fn answer_relay(self: Arc<Self>, label: Label, mut link: Link) {
+        let answer = match &*label.purpose {
             STATUS => self.summary().await,
             REFRESH => {
-                self.clients.refresh.send_replace(());
+                // The last release sends no selection, and a label leaves out one that is too long.
+                let selection: Selection = serde_json::from_str(&label.name).unwrap_or_default();
+                let _ = self.clients.refresh.send(Arc::new(selection));
                 json!({})
             }
             _ => return self.answer_forwarded(link).await,

@@ -129,6 +129,33 @@ test("the admin's call and the status reach the other relays, and name one that 
   assert.deepEqual((await relays[0].call("GET", "status")).relays, [{ address: relays[1].url, status: null }]);
 });
 
+test("the admin's call for one user or one document asks the hook about no other, at any relay", async (context) => {
+  const asked = [];
+  const url = await serve(context, ({ token, name }, response) => (asked.push(`${token} ${name}`), response.end(JSON.stringify({ access: "write", user: token }))));
+  const relays = await times(2, () => makeApi(context, API, { embedded: true }));
+  for (const relay of relays) relay.configure(`[hook]\nurl = "${url}"\n${relays.map(({ url }) => `[[peers]]\naddress = "${url}"\ntokens = "a word that only relays know"\n`).join("")}`);
+  await Promise.all(relays.map((relay) => relay.start()));
+  const refresh = (query) => relays[0].call("POST", "access/refresh", { query });
+  await until(async () => (await refresh()).relays === 2, "both relays answer");
+  const places = relays.flatMap((relay) => ["ines", "omar"].flatMap((token) => ["a", "b"].map((name) => relay.client(name, schema, { token }))));
+  await Promise.all(places.map((client) => becomes(client, "synced")));
+
+  // A question too many would show among those of the next call at the latest.
+  asked.length = 0;
+  for (const [query, atEachRelay] of [
+    [{ user: "nobody" }, []],
+    [{ user: "ines" }, ["ines a", "ines b"]],
+    [{ document: "b" }, ["ines b", "omar b"]],
+    [{ user: "omar", document: "a" }, ["omar a"]],
+    [{}, ["ines a", "ines b", "omar a", "omar b"]],
+  ]) {
+    assert.equal((await refresh(query)).relays, 2);
+    await until(() => asked.length >= 2 * atEachRelay.length, "the hook is asked");
+    assert.deepEqual(asked.splice(0).sort(), [...atEachRelay, ...atEachRelay].sort(), JSON.stringify(query));
+  }
+  assert.equal((await refresh({ user: "" })).status, 400);
+});
+
 test("a raised quota lets a waiting edit pass", async (context) => {
   const relay = await startApi(context, "document_bytes_max = 5_000\n");
   const page = relay.client("page", { picture: t.lwwRegister() });

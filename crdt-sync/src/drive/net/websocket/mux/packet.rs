@@ -38,7 +38,7 @@ pub(super) enum Piece {
 /// What a channel is opened for.
 #[derive(Clone, Default)]
 pub(crate) struct Label {
-    /// The name of the document. It is empty if it is unknown.
+    /// The name of the document, or the subject of a relay's question. It is empty if it is unknown.
     pub(crate) name: String,
     /// Why a relay comes, in a word. Clients leave it empty.
     pub(crate) purpose: String,
