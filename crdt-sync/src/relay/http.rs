@@ -134,6 +134,10 @@ impl Api {
     /// No route takes `OPTIONS`, so a CORS preflight comes back as a 405 that lists the path's methods. That list
     /// answers the preflight. Any other 405 becomes a problem reply like all errors.
     async fn route(&self, mut request: Request<Incoming>, source: Source) -> Response {
+        // Many hosts can probe only the port of the clients, so this needs no `[api]`. It tells strangers nothing.
+        if request.uri().path() == "/healthz" && matches!(*request.method(), Method::GET | Method::HEAD) {
+            return "healthy\n".into_response();
+        }
         if source.settings.config.api.is_none() {
             return routes::no_api().into_response();
         }

@@ -134,6 +134,16 @@ test("a padded key verifies tokens, also beside keys that can't be used", async 
   assert.deepEqual([await status(pair), await status(weak)], [200, 401]);
 });
 
+test("a host can probe the port of the clients, with or without the API, and learns nothing else", async (context) => {
+  for (const settings of [API, "others = false\ndocuments.a.tokens = []\n"]) {
+    const relay = await startApi(context, settings);
+    const answer = await fetch(`${relay.http}/healthz`);
+    assert.deepEqual([answer.status, await answer.text()], [200, "healthy\n"]);
+    assert.equal((await fetch(`${relay.http}/healthz`, { method: "HEAD" })).status, 200);
+    for (const path of ["readyz", "metrics"]) assert.equal((await fetch(`${relay.http}/${path}`)).status, 404);
+  }
+});
+
 test("a body may begin with a byte order mark", async (context) => {
   const relay = await startApi(context, `${API}[versions]\n`);
   const marked = (json) => ({ body: `\uFEFF${JSON.stringify(json)}` });
