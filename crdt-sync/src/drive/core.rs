@@ -16,6 +16,7 @@ mod clock;
 pub(crate) mod disk;
 mod events;
 pub(crate) mod followers;
+mod health;
 #[cfg(feature = "websocket")]
 pub(crate) mod home;
 mod inputs;
@@ -289,7 +290,9 @@ impl Driver {
 
         #[cfg(feature = "metrics")]
         let due = {
-            machine.meter.report(&machine.replica, machine.links.len(), self.now());
+            let now = self.now();
+            let health = || self.health_of(&machine.replica, now);
+            machine.meter.report(&machine.replica, machine.links.len(), health, now);
             due.into_iter().chain(machine.meter.due()).min()
         };
         #[cfg(feature = "relay")]

@@ -13,7 +13,8 @@ use crate::wire::Violations;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Health {
-    /// Whether edits are accepted at the moment, or why not.
+    /// Whether edits are accepted at the moment, or why not. A node whose store has stalled is [busy](EditError::Busy), and
+    /// a closed one is [frozen](EditError::Frozen).
     pub edits: Result<(), EditError>,
     /// The replicas at the other ends of open links.
     pub linked: Vec<ReplicaId>,

@@ -256,9 +256,15 @@ fn calls_show_nothing_and_end_while_the_disk_hangs_and_work_again_afterwards() {
     let edited = session.edit(SOON, |set| set.insert("tea")).wait();
     assert_matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::EditError::Busy))));
     assert_matches!(session.token().wait(), Err(NodeError::StoreStalled));
+    assert_eq!((node.health().edits, node.health().is_well()), (Err(crdt_sync::EditError::Busy), false));
 
     drop(go_on);
     super::soon(|| node.read_at(Level::eventual(), SOON, |_| ()).wait().is_ok());
     assert!(session.edit(LONG, |set| set.insert("rice")).wait().unwrap());
     assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 2);
+    assert!(node.health().is_well());
+
+    let closed = node.clone();
+    node.close().wait().unwrap();
+    assert!(!closed.health().is_well());
 }

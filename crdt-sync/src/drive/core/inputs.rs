@@ -37,15 +37,8 @@ impl Driver {
                 return Ok(Err(NodeError::Closed));
             }
 
-            // A caller may hear of a failed store before the replica does.
-            if self.has_failed() {
-                return Ok(Err(NodeError::Refused(EditError::Failed)));
-            }
-
-            // Refuse edits while the store does not answer. A caller who retries after each timeout would else make the
-            // same edit many times.
-            if self.durable.read(|durable| durable.is_stalled) {
-                return Ok(Err(NodeError::Refused(EditError::Busy)));
+            if let Err(error) = self.check_store() {
+                return Ok(Err(NodeError::Refused(error)));
             }
 
             let edit = || f(&mut machine.replica, now).map_err(NodeError::Refused);

@@ -10,6 +10,7 @@ use core::time::Duration;
 use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
 use super::any::AnyReplica;
+use crate::replica::Health;
 use crate::types::{Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier, Violations};
 
@@ -148,13 +149,13 @@ impl Meter {
 
     /// Updates all metrics after an input. The lag and the health are costly, and are updated at most once in
     /// `lag_every`.
-    pub(super) fn report(&mut self, replica: &AnyReplica, links: usize, now: Now) {
+    pub(super) fn report(&mut self, replica: &AnyReplica, links: usize, health: impl FnOnce() -> Health, now: Now) {
         self.report_stats(replica.stats(), links);
         self.lag_stale = now.steady < self.lag_due;
         if !self.lag_stale {
             self.lag_due = now.steady + self.lag_every;
             self.lag.set(replica.behind());
-            let health = replica.health(now);
+            let health = health();
             let is_well = health.is_well();
             self.ready.set(u64::from(health.is_ready()));
 

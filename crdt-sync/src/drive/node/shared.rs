@@ -102,10 +102,9 @@ impl Shared {
         self.read(AnyReplica::stats)
     }
 
-    /// Returns the replica's health, with the reason why a server last refused this node, which only the driver knows.
     pub(super) fn health(&self) -> Health {
         let now = self.now();
-        Health { refusal: self.refusal.read(|kind| *kind), ..self.read(|replica| replica.health(now)) }
+        self.read(|replica| self.health_of(replica, now))
     }
 
     /// Counts the own edits that the slowest active peer has not acknowledged.
