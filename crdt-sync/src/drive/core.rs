@@ -16,7 +16,7 @@ mod clock;
 pub(crate) mod disk;
 mod events;
 pub(crate) mod followers;
-mod health;
+pub(crate) mod health;
 #[cfg(feature = "websocket")]
 pub(crate) mod home;
 mod inputs;
@@ -90,6 +90,8 @@ pub(crate) struct Driver {
     pub(crate) has_ended: Watch<bool>,
     /// See [`Health::refusal`](crate::Health::refusal).
     pub(crate) refusal: Watch<Option<crate::types::ErrorKind>>,
+    #[cfg(feature = "foca")]
+    group_refusal: Watch<Option<health::GroupRefusal>>,
     /// How often the data has changed.
     pub(crate) changes: Watch<u64>,
     this: Weak<Driver>,
@@ -188,6 +190,8 @@ impl Driver {
             confirmations: Watch::default(),
             has_ended: Watch::default(),
             refusal: Watch::default(),
+            #[cfg(feature = "foca")]
+            group_refusal: Watch::default(),
             changes: Watch::default(),
             this: this.clone(),
             workers: workers.inputs.jobs.clone(),

@@ -35,12 +35,23 @@ pub struct Health {
     pub over_quota: Option<OverQuota>,
     /// What has gone wrong since the replica was opened. The replica has handled each case, so it can still be healthy.
     pub violations: Violations,
-    /// Why the server has refused the last attempt to connect, if trying again will not help. A node without other links is not
-    /// well then.
+    /// Why a server or a seed has refused the last attempt to connect. A node without other links is not well then.
+    ///
+    /// | kind, in a group | remedy |
+    /// |---|---|
+    /// | `Incompatible` | Give the node the scope, schema and mode of its seed, and let the seed's `authorise` admit it. |
+    /// | `Unauthorized` | Give both certificates of the same authority. |
+    /// | `Busy` | The group is full. Raise `Membership::members_max` at its members. |
+    ///
+    /// In a group, a node is not well while more addresses refuse it than are linked with it. An incompatible newcomer
+    /// does not affect a member that has data already.
     #[cfg(feature = "drive")]
     pub refusal: Option<crate::types::ErrorKind>,
+    /// Whether the refusal keeps the node from its data.
+    #[cfg(feature = "drive")]
+    pub(crate) is_shut_out: bool,
     /// Whether this replica has had all edits of all its linked peers at some time since it was opened. A node that joins a group
-    /// first waits for links to all members. If it finds none in time, it counts as the first one, and has caught up.
+    /// first waits for links to all members. If no seed answers in time, it counts as the first one, and has caught up.
     #[cfg(feature = "drive")]
     pub has_caught_up: bool,
     /// How long edits of the slowest linked peer take to arrive here, measured by a round trip. Once all links have ended, it
@@ -79,7 +90,7 @@ impl Health {
     #[must_use]
     pub fn is_well(&self) -> bool {
         #[cfg(feature = "drive")]
-        if matches!(self.sequencer, Some(Err(_))) || self.refusal.is_some() && self.linked.is_empty() {
+        if matches!(self.sequencer, Some(Err(_))) || self.is_shut_out {
             return false;
         }
         let has_majority = self.voters.as_ref().is_none_or(|voters| voters.reached >= voters.majority);
@@ -138,6 +149,8 @@ impl<S: Model> Replica<S> {
             violations: self.stats().violations,
             #[cfg(feature = "drive")]
             refusal: None,
+            #[cfg(feature = "drive")]
+            is_shut_out: false,
             #[cfg(feature = "drive")]
             has_caught_up: self.calls.has_caught_up(),
             #[cfg(feature = "drive")]

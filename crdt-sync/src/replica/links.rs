@@ -237,6 +237,11 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.rank = peer.rank.min(rank));
     }
 
+    #[cfg(feature = "foca")]
+    pub(super) fn refuse_strangers(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.must_be_known = true);
+    }
+
     pub(super) fn set_certificate(&mut self, link: PeerId, certificate: Vec<u8>) {
         self.change(link, |peer| peer.certificate = Some(certificate));
     }

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use crdt_core::OrSet;
 use crdt_sync::drive::tcp::{MemberEvent, Members, Membership, Security, Service, join, listen};
-use crdt_sync::drive::{AckError, Node, NodeError};
-use crdt_sync::{Ack, Config, EditError, Level, MemoryStorage, ScopeId, Standing};
+use crdt_sync::drive::{AckError, ErrorKind, Node, NodeError};
+use crdt_sync::{Ack, Config, EditError, Event, Level, MemoryStorage, ScopeId, Standing};
 use tokio::net::TcpListener;
 
 type Numbers = OrSet<String>;
@@ -216,6 +216,67 @@ async fn a_peer_that_links_between_listen_and_join_does_not_make_a_node_ready() 
     membership.first_after = LONG;
     let _members = join(&node, membership, Security::Plain);
     assert!(!node.synced(SHORT).await && !node.health().is_ready());
+}
+
+/// A worker died, and a process of another deployment got its address. The two groups merged their data.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stranger_at_the_address_of_a_lost_member_gets_and_gives_no_data() {
+    let first = anywhere().await;
+    let seed = first.local_addr().unwrap();
+    let first = start(first, &[]).await;
+    insert(&first, 1);
+
+    // The port stays bound, so that no other test takes it.
+    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    port.set_nonblocking(true).unwrap();
+    let worker = [start(TcpListener::from_std(port.try_clone().unwrap()).unwrap(), &[seed]).await];
+    soon("the worker is a member", || all_have(&worker, 1) && first.members.list().len() == 1).await;
+    let mut events = first.node.subscribe();
+    drop(worker);
+
+    let stranger = start(TcpListener::from_std(port).unwrap(), &[]).await;
+    insert(&stranger, 2);
+    loop {
+        match tokio::time::timeout(LONG, events.next()).await.unwrap().unwrap() {
+            Event::Incompatible { .. } => break,
+            Event::PeerOpened { replica, .. } => assert_ne!(replica, stranger.node.id()),
+            _ => {}
+        }
+    }
+    soon("the worker is lost", || first.members.up().is_empty()).await;
+    assert_eq!([&first, &stranger].map(|place| place.node.read(Numbers::len)), [1, 1]);
+    assert!(first.node.health().is_ready() && stranger.node.health().is_ready());
+    soon("the stranger forgets the visit", || stranger.node.replicas().is_empty()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_its_seed_refuses_says_why_and_is_not_ready() {
+    let seed = anywhere().await;
+    let seeds = [seed.local_addr().unwrap()];
+    let seed = start_with(seed, &[], |_, membership| membership.members_max = 1);
+    let member = start(anywhere().await, &seeds).await;
+    soon("the group is full", || seed.members.list().len() == 1 && member.node.health().is_ready()).await;
+
+    for (schema, kind) in [(2, ErrorKind::Incompatible), (0, ErrorKind::Busy)] {
+        let refused = start_with(anywhere().await, &seeds, |config, _| config.schema = schema);
+        soon("it is refused", || refused.node.health().refusal == Some(kind)).await;
+        assert!(!refused.node.health().is_well() && seed.node.health().is_ready());
+    }
+
+    let extra = start(anywhere().await, &seeds).await;
+    soon("it is refused", || extra.node.health().refusal.is_some()).await;
+    member.members.leave().await;
+    soon("it gets the free place", || extra.node.health().is_ready() && extra.node.health().refusal.is_none()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refusal_of_a_link_that_is_made_by_hand_shows_in_the_health() {
+    let open = |scope| Node::<Numbers>::open(MemoryStorage::new(), Config::new(ScopeId::named(scope))).unwrap();
+    let (server, client, listener) = (open("one"), open("another"), anywhere().await);
+    let _link = crdt_sync::drive::tcp::connect(&client, listener.local_addr().unwrap().to_string(), Security::Plain);
+    let _listening = listen(&server, listener, Security::Plain);
+    soon("it is refused", || client.health().refusal == Some(ErrorKind::Incompatible)).await;
+    assert!(!client.health().is_well() && server.health().is_well());
 }
 
 /// Links a writer and a reader. The switch delays the frames to the reader, as a full queue would.

@@ -5,7 +5,16 @@
 use super::Driver;
 use super::any::AnyReplica;
 use crate::replica::Health;
-use crate::types::{EditError, Now};
+use crate::types::{EditError, ErrorKind, Now};
+
+/// Why the node's group refuses it.
+#[cfg(feature = "foca")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct GroupRefusal {
+    pub(crate) kind: ErrorKind,
+    /// The node is outside its group. Otherwise only some address does not fit.
+    pub(crate) is_shut_out: bool,
+}
 
 impl Driver {
     /// Returns why the store takes no edit, if it does not. The replica has further reasons of its own.
@@ -28,7 +37,28 @@ impl Driver {
         let mut health = replica.health(now);
         let open = if self.was_closed() { Err(EditError::Frozen) } else { Ok(()) };
         health.edits = self.check_store().and(open).and(health.edits);
+
         health.refusal = self.refusal.read(|kind| *kind);
+        health.is_shut_out = health.refusal.is_some() && health.linked.is_empty();
+        #[cfg(feature = "foca")]
+        if let Some(refusal) = self.group_refusal.read(|refusal| *refusal) {
+            health.refusal = Some(refusal.kind);
+            health.is_shut_out |= refusal.is_shut_out;
+        }
         health
+    }
+
+    /// Notes why the peer has refused an attempt to connect, or that it has not.
+    pub(crate) fn set_refusal(&self, refusal: Option<ErrorKind>) {
+        self.refusal.update(|known| *known = refusal);
+    }
+
+    /// Notes why the group refuses this node, or that it does not.
+    #[cfg(feature = "foca")]
+    pub(crate) fn set_group_refusal(&self, refusal: Option<GroupRefusal>) {
+        if self.group_refusal.read(|known| *known != refusal) {
+            // An input updates the metrics.
+            self.input(|_, _| self.group_refusal.update(|known| *known = refusal));
+        }
     }
 }

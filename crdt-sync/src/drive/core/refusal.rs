@@ -68,6 +68,17 @@ impl fmt::Display for Goodbye {
 
 impl std::error::Error for Goodbye {}
 
+/// Returns why a TCP link was refused, if the two ends do not fit.
+pub(crate) fn refusal_of_stream(ended: &io::Result<()>) -> Option<ErrorKind> {
+    let error = ended.as_ref().err()?;
+    match error.get_ref()?.downcast_ref() {
+        Some(Refusal::Incompatible) => Some(ErrorKind::Incompatible),
+        #[cfg(feature = "tls")]
+        None if error.get_ref()?.is::<tokio_rustls::rustls::Error>() => Some(ErrorKind::Unauthorized),
+        _ => None,
+    }
+}
+
 /// Why a link has ended.
 pub(crate) fn kind_of_link(error: &io::Error) -> ErrorKind {
     let Some(cause) = error.get_ref() else { return ErrorKind::Offline };

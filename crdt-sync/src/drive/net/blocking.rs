@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
-use crate::drive::core::refusal::Refusal;
+use crate::drive::core::refusal::{Refusal, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 
@@ -86,6 +86,7 @@ fn keep_connected(core: Arc<Driver>, address: impl ToSocketAddrs + Send + 'stati
         while !stopped.load(Ordering::Relaxed) && !core.is_closed() {
             backoff.begin();
             let ended = TcpStream::connect(&address).and_then(|stream| run(&core, &stream, stopped));
+            core.set_refusal(refusal_of_stream(&ended));
             let mut left = backoff.ended(&ended);
             while !stopped.load(Ordering::Relaxed) && !core.is_closed() && !left.is_zero() {
                 let nap = left.min(LOOK_EVERY);

@@ -25,8 +25,12 @@ pub(super) const BYTES_MAX: usize = 1_100;
 const STRAIN_MAX: u32 = 8;
 /// So many timers in a row have to be on time before it is shortened again.
 const CALM_AFTER: u32 = 16;
+/// The incarnation in the news that a member is down because it has left. No member reaches it, as foca renews one before,
+/// and foca passes it on unchanged. So those who hear of a farewell from others can tell it from a failure.
+const FAREWELL: foca::Incarnation = foca::Incarnation::MAX;
 
-/// One run of a member: an address, and since when. A member that comes back is newer than what was said of it.
+/// One run of a member: an address, and since when. A member that comes back is newer than what was said of it. It begins
+/// with the wall clock, and goes on above any greater `since` by which the others know its address.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Life {
     addr: SocketAddr,
@@ -78,15 +82,23 @@ pub(super) enum Change {
     Up(SocketAddr),
     /// It has stopped answering.
     Down(SocketAddr),
-    /// It has announced that it leaves.
+    /// It has announced that it leaves. This may follow `Down`, and may be repeated.
     Left(SocketAddr),
+}
+
+/// Why a message was dropped.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Dropped {
+    Invalid,
+    /// There is no room for its sender.
+    Full,
 }
 
 /// A message without the members for which there is no room.
 struct Admitted {
-    from: SocketAddr,
     bytes: Vec<u8>,
-    is_farewell: bool,
+    /// The members of which it says that they have left.
+    farewells: Vec<Life>,
 }
 
 /// One member's view of the others.
@@ -111,7 +123,7 @@ pub(super) struct Swim {
 
 impl Swim {
     /// Starts a view in which nobody is known yet, with foca's times for a local network scaled to `probe_every`.
-    /// `since` must be greater than at any earlier run at this address.
+    /// `since` should be greater than at any earlier run at this address, which saves a round trip.
     pub(super) fn new(
         addr: SocketAddr,
         since: u64,
@@ -162,33 +174,59 @@ impl Swim {
         self.drain(now);
     }
 
-    /// Handles a message of a member. Returns the sender's address, or `None` if the message is invalid or there is no
-    /// room for its sender.
-    pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> Option<SocketAddr> {
-        let Admitted { from, bytes, is_farewell } = self.admit(bytes)?;
-        self.foca.handle_data(&bytes, &mut self.outcome).ok()?;
+    /// Handles a message of a member, and returns the sender's address.
+    pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> Result<SocketAddr, Dropped> {
+        let mut body = bytes;
+        let header: foca::Header<Life> = PostcardCodec.decode_header(&mut body).map_err(|_| Dropped::Invalid)?;
+        let mut known = BTreeSet::from_iter(self.foca.iter_membership_state().map(|member| member.id().addr));
+        if !self.make_room(&mut known, header.src.addr, true) {
+            return Err(Dropped::Full);
+        }
+
+        let Admitted { bytes, farewells } = self.admit(header.src, bytes, body, known).ok_or(Dropped::Invalid)?;
+        self.foca.handle_data(&bytes, &mut self.outcome).map_err(|_| Dropped::Invalid)?;
         self.heard = now;
+        self.correct_since(&header);
         self.drain(now);
 
-        // foca reports a member that leaves as down.
-        for change in self.changes.iter_mut().filter(|change| is_farewell && **change == Change::Down(from)) {
-            *change = Change::Left(from);
+        // foca reports a member that leaves as down, and only once.
+        for life in farewells {
+            if self.known_at(life.addr).is_some_and(|known| *known.id() == life && known.state() == foca::State::Down) {
+                self.changes.retain(|change| *change != Change::Down(life.addr));
+                self.changes.push_back(Change::Left(life.addr));
+            }
         }
-        Some(from)
+        Ok(header.src.addr)
     }
 
-    /// Drops the members from a message for which there is no room. Returns `None` if it is no message, or if there is no
-    /// room for its sender.
-    fn admit(&mut self, bytes: &[u8]) -> Option<Admitted> {
-        let mut rest = bytes;
-        let header: foca::Header<Life> = PostcardCodec.decode_header(&mut rest).ok()?;
-        let mut known: BTreeSet<SocketAddr> =
-            self.foca.iter_membership_state().map(|member| member.id().addr).collect();
-        if !self.make_room(&mut known, header.src.addr, true) {
-            return None;
+    /// Returns the newest run that is known at an address, be it up or down.
+    fn known_at(&self, addr: SocketAddr) -> Option<&foca::Member<Life>> {
+        self.foca.iter_membership_state().find(|member| member.id().addr == addr)
+    }
+
+    /// Lets a member back in that has restarted with an earlier clock. It is sent a message that is addressed to the
+    /// greater `since`, and whoever gets such a message goes on above that.
+    fn correct_since(&mut self, header: &foca::Header<Life>) {
+        let known = self.known_at(header.src.addr).map(|member| *member.id());
+        if let Some(later) = known.filter(|known| known.since > header.src.since) {
+            self.send_gossip(later, &[]);
         }
 
-        let mut admitted = Admitted { from: header.src.addr, bytes: bytes.to_vec(), is_farewell: false };
+        let me = *self.foca.identity();
+        if header.dst.addr == me.addr
+            && header.dst.since > me.since
+            && let Some(above) = header.dst.renew()
+        {
+            // What can't be sent is sent later.
+            let _ = self.foca.change_identity(above, &mut self.outcome);
+            let _ = self.foca.announce(header.src, &mut self.outcome);
+        }
+    }
+
+    /// Drops the members from a message for which there is no room beside the `known` addresses. `rest` is the part of its
+    /// `bytes` after the header. Returns `None` if it is no message.
+    fn admit(&mut self, sender: Life, bytes: &[u8], rest: &[u8], mut known: BTreeSet<SocketAddr>) -> Option<Admitted> {
+        let mut admitted = Admitted { bytes: bytes.to_vec(), farewells: Vec::new() };
 
         // After the header come a count in two bytes and that many members. Copy those that fit, and correct the count.
         let Some((count, mut members)) = rest.split_first_chunk() else { return Some(admitted) };
@@ -201,7 +239,10 @@ impl Swim {
             let before = members;
             let member: foca::Member<Life> = PostcardCodec.decode_member(&mut members).ok()?;
             let is_up = member.state() != foca::State::Down;
-            admitted.is_farewell |= !is_up && *member.id() == header.src;
+            // Release `90405b14` does not mark its farewell, which shows only in who sends it.
+            if !is_up && (member.incarnation() == FAREWELL || *member.id() == sender) {
+                admitted.farewells.push(*member.id());
+            }
             // News about this member takes no room.
             if member.id() == self.foca.identity() || self.make_room(&mut known, member.id().addr, is_up) {
                 kept.extend(before.get(..before.len() - members.len())?);
@@ -275,16 +316,23 @@ impl Swim {
     /// Queues a farewell for every member: a gossip message that lists this one as down. Nothing else may follow. foca
     /// would tell only three members, and to the others the leave would look like a failure.
     pub(super) fn leave(&mut self) {
-        let src = *self.foca.identity();
-        for member in self.foca.iter_members() {
-            let header = foca::Header { src, src_incarnation: 0, dst: *member.id(), message: foca::Message::Gossip };
-            let mut bytes = Vec::new();
-            PostcardCodec.encode_header(&header, &mut bytes).expect("a vector has room");
-            bytes.extend(1_u16.to_be_bytes());
-            let down = foca::Member::new(src, 0, foca::State::Down);
-            PostcardCodec.encode_member(&down, &mut bytes).expect("a vector has room");
-            self.sends.push_back((header.dst.addr, bytes));
+        let farewell = [foca::Member::new(*self.foca.identity(), FAREWELL, foca::State::Down)];
+        for member in Vec::from_iter(self.foca.iter_members().map(|member| *member.id())) {
+            self.send_gossip(member, &farewell);
         }
+    }
+
+    /// Queues a message with this news and no other.
+    fn send_gossip(&mut self, dst: Life, news: &[foca::Member<Life>]) {
+        let header =
+            foca::Header { src: *self.foca.identity(), src_incarnation: 0, dst, message: foca::Message::Gossip };
+        let mut bytes = Vec::new();
+        PostcardCodec.encode_header(&header, &mut bytes).expect("a vector has room");
+        bytes.extend((news.len() as u16).to_be_bytes());
+        for member in news {
+            PostcardCodec.encode_member(member, &mut bytes).expect("a vector has room");
+        }
+        self.sends.push_back((dst.addr, bytes));
     }
 
     /// A message for the member at an address.
@@ -298,9 +346,13 @@ impl Swim {
     }
 
     /// Those that are there, without this one.
-    #[cfg(test)]
     pub(super) fn up(&self) -> &BTreeSet<SocketAddr> {
         &self.up
+    }
+
+    /// When anybody was last heard.
+    pub(super) fn heard(&self) -> Steady {
+        self.heard
     }
 
     /// Moves foca's output into the queues: messages to send, timers, and members that came or went.
@@ -355,7 +407,7 @@ mod tests {
                     let here = addr(at as u16 + 1);
                     let is_cut = cut.is_some_and(|cut| [here, to].contains(&addr(cut)));
                     if let Some(other) = swims.get_mut(to.port() as usize - 1).filter(|_| !is_cut) {
-                        other.hear(&bytes, Steady(now));
+                        other.hear(&bytes, Steady(now)).unwrap();
                     }
                 }
             }
@@ -392,6 +444,36 @@ mod tests {
     }
 
     #[test]
+    fn a_farewell_that_is_passed_on_is_no_failure() {
+        let mut swims: Vec<Swim> = (1..=3).map(|number| swim(number, 1, 50)).collect();
+        swims[1..].iter_mut().for_each(|swim| swim.announce(addr(1), Steady(0)));
+        pass(&mut swims, 0, 2_000, None);
+        let mut leaving = swims.pop().unwrap();
+        leaving.leave();
+        leaving.sends.retain(|(to, _)| *to == addr(1));
+        swims[0].hear(&leaving.sends.pop_back().unwrap().1, Steady(2_000)).unwrap();
+
+        pass(&mut swims, 2_000, 200, None);
+        let changes = Vec::from_iter(std::iter::from_fn(|| swims[1].poll_change()));
+        assert!(changes.contains(&Change::Left(addr(3))) && !changes.contains(&Change::Down(addr(3))), "{changes:?}");
+    }
+
+    #[test]
+    fn a_member_that_restarts_with_an_earlier_clock_is_listed_again() {
+        let an_hour_ahead = 3_600_000;
+        let mut swims = [swim(1, 1, 50), swim(2, 1, 50), swim(3, an_hour_ahead, 50)];
+        swims[1..].iter_mut().for_each(|swim| swim.announce(addr(1), Steady(0)));
+        pass(&mut swims, 0, 2_000, None);
+        swims[2].leave();
+        pass(&mut swims, 2_000, 1, None);
+
+        swims[2] = swim(3, 2, 50);
+        swims[2].announce(addr(1), Steady(2_001));
+        pass(&mut swims, 2_001, 1_000, None);
+        assert!(swims.iter().all(|swim| swim.up().len() == 2));
+    }
+
+    #[test]
     fn members_that_are_made_up_fill_no_memory() {
         let mut victim = swim(1, 1, 4);
         let mut heard = 0;
@@ -399,11 +481,12 @@ mod tests {
             let mut other = swim(number, 1, 4);
             other.announce(addr(1), Steady(0));
             while let Some((_, bytes)) = other.poll_send() {
-                heard += usize::from(victim.hear(&bytes, Steady(0)).is_some());
+                heard += usize::from(victim.hear(&bytes, Steady(0)).is_ok());
             }
         }
         assert_eq!((heard, victim.up().len()), (4, 4));
-        assert!(victim.hear(&[], Steady(0)).is_none() && victim.hear(&[0xff; 400], Steady(0)).is_none());
+        assert_eq!(victim.hear(&[], Steady(0)), Err(Dropped::Invalid));
+        assert_eq!(victim.hear(&[0xff; 400], Steady(0)), Err(Dropped::Invalid));
     }
 
     #[test]
@@ -417,7 +500,7 @@ mod tests {
         swims[0].hear(&asked, Steady(2_000)).unwrap();
         // The answer names all that are there: five, beside the one who answers.
         let answers = std::iter::from_fn(|| swims[0].poll_send()).filter(|(to, _)| *to == addr(7));
-        let heard: Vec<_> = answers.filter_map(|(_, bytes)| small.hear(&bytes, Steady(2_000))).collect();
+        let heard: Vec<_> = answers.filter_map(|(_, bytes)| small.hear(&bytes, Steady(2_000)).ok()).collect();
         assert!(heard.contains(&addr(1)), "{heard:?}");
         assert_eq!(small.up().len(), 4);
         assert!(small.up().contains(&addr(1)));

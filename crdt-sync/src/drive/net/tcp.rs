@@ -34,7 +34,7 @@ use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::link::Outgoing;
-use crate::drive::core::refusal::Refusal;
+use crate::drive::core::refusal::{Refusal, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::types::{Limits, Now, PeerId};
@@ -84,7 +84,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener, security: Security) 
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
         let core = Arc::clone(&core);
         let security = security.clone();
-        async move { serve(&core, stream, &security, Side::Server, drop).await }
+        async move { serve(&core, stream, &security, Side::Server, |_, _| ()).await }
     }))
 }
 
@@ -105,10 +105,11 @@ fn keep_connected(core: Arc<Driver>, address: String, security: Security) -> Ser
         while !core.is_closed() {
             backoff.begin();
             let ended = match TcpStream::connect(&address).await {
-                Ok(stream) => serve(&core, stream, &security, Side::Client, drop).await,
+                Ok(stream) => serve(&core, stream, &security, Side::Client, |_, _| ()).await,
                 Err(error) => Err(error),
             };
             super::trace_link(&address, &ended);
+            core.set_refusal(refusal_of_stream(&ended));
             pause(&core, backoff.ended(&ended)).await;
         }
     })
@@ -152,13 +153,14 @@ enum Side {
     Client,
 }
 
-/// Does the TLS handshake if there is one, and runs a link on the stream until it ends. `up` hears the id of the link.
+/// Does the TLS handshake if there is one, and runs a link on the stream until it ends. `up` is called before the first
+/// frame.
 async fn serve(
     core: &Arc<Driver>,
     stream: TcpStream,
     security: &Security,
     #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "only TLS tells the sides apart"))] side: Side,
-    up: impl FnOnce(PeerId) + Send + 'static,
+    up: impl FnOnce(&mut AnyReplica, PeerId) + Send + 'static,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
     match security {
@@ -185,14 +187,14 @@ async fn frames(
     core: &Arc<Driver>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send,
     certificate: Option<Vec<u8>>,
-    up: impl FnOnce(PeerId) + Send + 'static,
+    up: impl FnOnce(&mut AnyReplica, PeerId) + Send + 'static,
 ) -> io::Result<()> {
     let (outgoing, incoming) = Framed::new(stream, Frames { bytes_max: core.limits.frame_bytes_max }).split();
     let prepare: Prepare = Box::new(move |replica, peer, _| {
         if let Some(certificate) = certificate {
             replica.set_certificate(peer, certificate);
         }
-        up(peer);
+        up(replica, peer);
     });
     run(core, incoming, outgoing, prepare, &()).await
 }

@@ -278,7 +278,7 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
                 // Being offline is no refusal, so it clears an earlier one.
                 let refusal =
                     Some(kind_of_link(error)).filter(|kind| *kind != ErrorKind::Offline && greeting.is_to_home());
-                core.refusal.update(|known| *known = refusal);
+                core.set_refusal(refusal);
                 greeting.failed(error);
             }
 

@@ -336,7 +336,8 @@ impl Calls {
     /// The remaining links may lead only to other new replicas.
     pub(crate) fn note_interrupted(&mut self, view: &View<'_>, link: PeerId, now: Now) {
         let peer = view.peers.get(&link).filter(|peer| !self.lag.has_caught_up && !peer.is_repaired);
-        if let Some(replica) = peer.filter(|peer| !peer.only_reads()).and_then(Peer::member) {
+        let replica = peer.filter(|peer| !peer.only_reads()).and_then(Peer::member);
+        if let Some(replica) = replica.filter(|replica| view.roster.standing(*replica).is_some()) {
             self.lag.interrupted.insert(replica, now.steady + view.config.timing.repair_idle_max);
         }
     }

@@ -294,6 +294,14 @@ impl<S: Model> Replica<S> {
             return Some(RefuseReason::IdInUse);
         }
 
+        // Only the first introduction is checked, as a member may go on under a fresh id.
+        #[cfg(feature = "foca")]
+        if self.links.get(from).is_some_and(|peer| peer.must_be_known && peer.open.is_none())
+            && open.names().all(|id| self.roster.is_stranger(id))
+        {
+            return Some(RefuseReason::Forbidden);
+        }
+
         let certificate = self.links.get(from).and_then(|peer| peer.certificate.as_deref());
         let applicant = Applicant { peer: from, open, certificate };
         let may = self.config.authorise.as_ref().is_none_or(|authorise| authorise.allows(&applicant));
@@ -315,6 +323,12 @@ impl<S: Model> Replica<S> {
             }
             RefuseReason::RetiredId => self.identity_lost(None, now),
             RefuseReason::Version | RefuseReason::Schema | RefuseReason::Mode | RefuseReason::Forbidden => {
+                // A stranger that wants no link is neither waited for, nor ever taken for a member.
+                #[cfg(feature = "drive")]
+                if let Some(id) = self.links.get(from).and_then(Peer::member).filter(|id| self.roster.is_stranger(*id))
+                {
+                    self.roster.forget(id);
+                }
                 self.links.close_link(&mut self.events, from, refuse.reason);
             }
             RefuseReason::ReadOnly => {
@@ -367,6 +381,12 @@ impl<S: Model> Replica<S> {
         // An unknown version before the introduction means that the two have no version in common.
         if matches!(error, FrameError::Version(_)) && !peer.is_open() {
             self.refuse(from, kind, RefuseReason::Version);
+            return error;
+        }
+
+        // On a stream only the introduction names the scope, so the whole link is for another one.
+        if error == FrameError::OtherScope && kind_of_link == LinkKind::Stream {
+            self.refuse(from, kind, RefuseReason::Forbidden);
             return error;
         }
 

@@ -110,6 +110,12 @@ impl<S: Model> Replica<S> {
         self.calls.note_joined(&view!(self), member);
     }
 
+    /// Makes this link refuse a replica of which the group knows nothing. Call this before you pass in the first frame.
+    #[cfg(feature = "foca")]
+    pub(crate) fn refuse_strangers(&mut self, link: crate::types::PeerId) {
+        self.links.refuse_strangers(link);
+    }
+
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {

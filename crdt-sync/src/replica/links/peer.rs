@@ -84,6 +84,9 @@ pub(crate) struct Peer {
     /// This side has offered to form a group.
     #[cfg(feature = "drive")]
     pub(crate) offers_group: bool,
+    /// Only a replica that the roster knows may introduce itself here.
+    #[cfg(feature = "foca")]
+    pub(crate) must_be_known: bool,
     pub(crate) strikes: u32,
     pub(crate) closed: bool,
     /// Bytes that the driver still has to send, as it last said.
@@ -171,6 +174,8 @@ impl Peer {
             lane: Lane::Near,
             #[cfg(feature = "drive")]
             offers_group: false,
+            #[cfg(feature = "foca")]
+            must_be_known: false,
             strikes: 0,
             closed: false,
             backlog: 0,

@@ -27,6 +27,14 @@ impl Roster {
         self.known_of(replica).is_some()
     }
 
+    /// Returns whether this replica has never counted, here or at a peer that has told of it. An introduction alone does
+    /// not change that.
+    pub(crate) fn is_stranger(&self, replica: ReplicaId) -> bool {
+        let has_counted =
+            self.members.get(&replica).is_some_and(|it| it.is_counted || it.standing != Standing::Joining);
+        !has_counted && !self.retired.contains_key(&replica)
+    }
+
     /// Returns what a member is known to have, or `None` if it does not count.
     pub(crate) fn known_of(&self, replica: ReplicaId) -> Option<&super::Known> {
         self.members.get(&replica).filter(|member| member.is_counted).map(|member| &member.known)

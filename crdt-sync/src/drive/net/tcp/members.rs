@@ -1,7 +1,9 @@
 //! Membership by gossip: each peer starts with one known address, and connects to all members of the group.
 //!
-//! `swim` finds out who is up, `table` decides which links follow from that, and `group` does the I/O.
+//! `swim` finds out who is up, `table` decides which links follow from that, `absences` who may be retired, and `group`
+//! does the I/O.
 
+mod absences;
 mod group;
 mod links;
 mod table;
@@ -31,20 +33,27 @@ pub struct Membership {
     /// Members to contact first, as `host:port`. One is enough. A name may have many addresses, as that of a headless service
     /// in Kubernetes, and each must be one that a member advertises. The node resolves the names every five
     /// [intervals](Self::probe_every), and dials all addresses to which it has no link.
+    ///
+    /// Whoever answers at a seed with the same scope is taken for a member. At any other address, the node links only with
+    /// a replica that the group knows.
     pub seeds: Vec<String>,
     /// The interval at which the node probes a random member. A member that does not answer is suspected for about
-    /// eight intervals, and then removed. The node keeps dialling it, ever more slowly, so that a group that was split reunites.
+    /// eight intervals, and then removed. So is one that has had no link for ten intervals. The node keeps dialling it, ever more slowly, so that a group that was split reunites.
     pub probe_every: Duration,
-    /// The number of members. As many former ones are remembered, the oldest of which make room for new ones. The node connects
-    /// to each member, so [`links_max`](crate::Limits::links_max) applies as well.
+    /// The number of other members. A further node is [refused](crate::Health::refusal). As many former members are
+    /// remembered, the oldest of which make room for new ones. The node connects to each member, so the number also stays
+    /// below [`links_max`](crate::Limits::links_max).
     pub members_max: usize,
     /// A node that has found no member after this time counts as the first one, and so as
     /// [caught up](crate::Health::has_caught_up). It does so at once if it has no seeds. A node whose store was opened
-    /// empty also waits this long for each seed that does not answer.
+    /// empty also waits this long for each seed that does not answer. A node that a seed has refused is never the first.
     pub first_after: Duration,
     /// [Retires](Node::retire) each replica that is no member, has no link here, and has been silent for this long. Set it if
     /// stores go with their processes, so that a killed node does not hold the others up. Voters are never retired. Do not set it
     /// if some replicas are linked without joining the group: those would be retired while they are idle.
+    ///
+    /// A side of a partition with at most half of the members retires nobody. So if half of them are killed at once, they are
+    /// retired only when the group has grown again.
     pub retire_after: Option<Duration>,
 }
 

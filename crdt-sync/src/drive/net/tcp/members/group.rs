@@ -8,7 +8,6 @@
 
 use std::cell::Cell;
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -18,13 +17,14 @@ use tokio::sync::broadcast::{Sender, channel};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::table::{Action, Input, SEEDS_EVERY, Table};
+use super::table::{Action, Input, SEEDS_EVERY, Table, Target};
 use super::{EVENTS_MAX, MemberEvent, Members, Membership, Published};
 use crate::drive::core::Driver;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
+use crate::drive::core::refusal::refusal_of_stream;
 use crate::drive::core::watch::Watch;
-use crate::drive::net::backoff::Backoff;
 use crate::drive::net::swim::BYTES_MAX;
 use crate::drive::net::tcp::{Security, Service, Side, serve};
 use crate::types::{PeerId, Steady};
@@ -103,7 +103,6 @@ pub(super) struct Group {
     published: Arc<Watch<Published>>,
     events: Sender<MemberEvent>,
     probe_every: Duration,
-    retire_after: Option<Duration>,
 }
 
 impl Group {
@@ -121,9 +120,10 @@ impl Group {
             replica.set_searching(true, now);
         });
 
-        membership.members_max = membership.members_max.min(core.limits.links_max);
+        // A full group needs one more link to tell a newcomer so.
+        membership.members_max = membership.members_max.min(core.limits.links_max.saturating_sub(1).max(1));
 
-        // The wall clock makes this run newer than any earlier one at the same address.
+        // By the wall clock, this run is mostly newer than any earlier one at the same address.
         let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);
         let now = core.now().steady;
         let mut table = Table::new(&membership, since, random(), now);
@@ -149,7 +149,6 @@ impl Group {
             published: Arc::clone(&published),
             events: events.clone(),
             probe_every: membership.probe_every,
-            retire_after: membership.retire_after,
         };
         let due = group.act();
         Members { published, events, inputs: queue, _service: Service::spawn(group.run(due)) }
@@ -181,8 +180,8 @@ impl Group {
 
         while let Some(action) = self.table.poll_action() {
             match action {
-                Action::Dial(addr) => {
-                    self.tasks.spawn(dial(Arc::clone(&self.core), self.security.clone(), addr, self.queue.clone()));
+                Action::Dial(target) => {
+                    self.tasks.spawn(dial(Arc::clone(&self.core), self.security.clone(), target, self.queue.clone()));
                 }
                 Action::Send(link, bytes) => self.core.gossip(link, bytes),
                 Action::Close(link) => self.core.link_down(link),
@@ -196,14 +195,25 @@ impl Group {
                 // No member was found, so there is nobody to catch up with.
                 Action::EndSearch { is_first: true } => self.core.with_replica(|replica, now| replica.note_first(now)),
                 Action::EndSearch { .. } => self.core.with_replica(|replica, now| replica.set_searching(false, now)),
-                Action::RetireSilent { delay } => self.retire_silent(delay),
+                Action::ReadRoster => {
+                    let now = self.core.now();
+                    let roster = self.core.read(|replica| replica.replicas(now));
+                    self.table.review_roster(&roster, now.steady);
+                }
+                // A voter can't be retired. After any other refusal, the next round tries again. The flag matters only
+                // for edits that run a closure of the application.
+                Action::Retire(id) => _ = self.core.edit(&Cell::new(false), |replica, now| replica.retire(id, now)),
             }
         }
         due
     }
 
-    /// Publishes the table's members for the application. It wakes those who wait only if they have changed.
+    /// Publishes the table's members and its refusal for the application. It wakes those who wait only if they have
+    /// changed.
     fn publish(&self) {
+        let has_edits = self.core.read(|replica| !replica.received().is_empty());
+        self.core.set_group_refusal(self.table.refusal(has_edits));
+
         let up = self.table.up();
         let members = self.table.members();
         if self.published.read(|published| (&published.up, &published.members) != (&up, &members)) {
@@ -226,22 +236,6 @@ impl Group {
             replica.expect_gossip(has_members.then_some(self.probe_every));
         });
     }
-
-    /// Retires the replicas that are neither members nor linked, and have been silent for `retire_after` plus `delay`.
-    /// Nobody then waits for them to confirm edits. Does nothing if `retire_after` is not set.
-    fn retire_silent(&self, delay: Duration) {
-        let Some(after) = self.retire_after.map(|after| after.saturating_add(delay)) else { return };
-        let members = self.table.members();
-        let now = self.core.now();
-        for other in self.core.read(|replica| replica.replicas(now)) {
-            let is_member = members.iter().any(|member| member.replica == other.id);
-            if !is_member && !other.is_linked && other.silent_for > after {
-                // A voter can't be retired. After any other refusal, the next round tries again. The flag matters only
-                // for edits that run a closure of the application.
-                let _ = self.core.edit(&Cell::new(false), |replica, now| replica.retire(other.id, now));
-            }
-        }
-    }
 }
 
 impl Drop for Group {
@@ -250,6 +244,7 @@ impl Drop for Group {
             self.core.post(move |core| core.link_down(link));
         }
         self.core.post(|core| {
+            core.set_group_refusal(None);
             core.with_replica(|replica, now| {
                 replica.expect_gossip(None);
                 replica.set_searching(false, now);
@@ -273,16 +268,22 @@ async fn resolve(index: usize, seed: String, every: Duration, queue: Inputs) {
     }
 }
 
-/// Connects to an address, and runs the link until it ends. Reports the link to the table, and at its end the shortest
-/// pause before the next attempt.
-async fn dial(core: Arc<Driver>, security: Security, addr: SocketAddr, queue: Inputs) {
+/// Connects to an address, and runs the link until it ends. Reports the link to the table, and at its end whether it was
+/// refused.
+async fn dial(core: Arc<Driver>, security: Security, Target { addr, is_seed }: Target, queue: Inputs) {
     let on_link = queue.clone();
+    let up = move |replica: &mut AnyReplica, link| {
+        // The address of a member that has died may belong to another deployment by now.
+        if !is_seed {
+            replica.refuse_strangers(link);
+        }
+        on_link.push(Input::Dialled(link, addr));
+    };
     let link = async {
         let stream = timeout(CONNECT_WITHIN, TcpStream::connect(addr)).await.map_err(io::Error::from)??;
-        serve(&core, stream, &security, Side::Client, move |link| on_link.push(Input::Dialled(link, addr))).await
+        serve(&core, stream, &security, Side::Client, up).await
     };
     let ended = link.await;
     crate::drive::net::trace_link(&addr, &ended);
-    // A fresh backoff gives the least wait for this kind of end, which is long after a refusal.
-    queue.push(Input::DialEnded(addr, Backoff::new().ended(&ended)));
+    queue.push(Input::DialEnded(addr, refusal_of_stream(&ended)));
 }

@@ -44,6 +44,10 @@ impl Links {
         })
     }
 
+    pub(super) fn get(&self, link: PeerId) -> Option<&Link> {
+        self.0.get(&link)
+    }
+
     pub(super) fn get_mut(&mut self, link: PeerId) -> Option<&mut Link> {
         self.0.get_mut(&link)
     }

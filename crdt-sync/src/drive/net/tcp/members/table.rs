@@ -6,11 +6,15 @@
 //! | a seed | at most five probes apart |
 //! | a lost member | after an eighth of the time since then |
 //!
+//! A full group dials only its members, and tells a newcomer that it is full. Only a seed may be a replica that the group
+//! does not know yet.
+//!
 //! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
 //! A seed that only listens never gossips, so its link is closed only if it does not answer the replica.
 //!
 //! [`Swim`] decides by *gossip* who is a member, and probes one member in each interval. A *seed* is a configured
-//! address at which to look for the group. A *lost* member has stopped answering without a farewell.
+//! address at which to look for the group. A *lost* member has stopped answering without a farewell, or this node has
+//! long had no link to it.
 //!
 //! The node passes each `Input` in, and carries out the `Action`s that come back. A *route* is the link that is
 //! used for an address. To *retire* a replica is to declare it gone for good, so that the others stop waiting for it.
@@ -24,11 +28,14 @@ use std::time::Duration;
 
 use crdt_core::ReplicaId;
 
+use super::absences::Absences;
 use super::links::{Link, Links};
 use super::{Member, MemberEvent, Membership};
-use crate::drive::net::swim::{Change, Swim};
+use crate::drive::core::health::GroupRefusal;
+use crate::drive::net::swim::{Change, Dropped, Swim};
+use crate::replica::ReplicaStatus;
 use crate::types::schedule::Draw;
-use crate::types::{PeerId, Steady};
+use crate::types::{ErrorKind, PeerId, Steady};
 
 // All of these count intervals between probes.
 /// The longest pause between two attempts to reach a seed or a member.
@@ -41,6 +48,19 @@ const HEAD_START: u32 = 3;
 const SILENT_FOR: u32 = 30;
 /// The time without a new member before silent replicas are retired. After a partition, they come back one by one.
 const SETTLED_AFTER: u32 = 10;
+/// The time after which a member without a link is lost to this node, whatever the gossip says of it.
+const UNLINKED_FOR: u32 = 10;
+
+/// The answer to the gossip of a node for which there is no room. No message of SWIM or of presence begins like this.
+const FULL: &[u8] = b"\xffthe group is full";
+
+/// An address to dial.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Target {
+    pub(super) addr: SocketAddr,
+    /// Any other address has to show an id that the group knows.
+    pub(super) is_seed: bool,
+}
 
 #[derive(Debug)]
 pub(super) enum Input {
@@ -48,8 +68,8 @@ pub(super) enum Input {
     Resolved(usize, Vec<SocketAddr>),
     /// A link to this address is up.
     Dialled(PeerId, SocketAddr),
-    /// An attempt has failed, or its link has ended. The next one must wait at least this long.
-    DialEnded(SocketAddr, Duration),
+    /// An attempt has failed, or its link has ended. If it was refused, this says why.
+    DialEnded(SocketAddr, Option<ErrorKind>),
     /// The peer has introduced itself.
     Opened(PeerId, ReplicaId),
     Heard(PeerId, Vec<u8>),
@@ -61,7 +81,7 @@ pub(super) enum Input {
 
 #[derive(Debug)]
 pub(super) enum Action {
-    Dial(SocketAddr),
+    Dial(Target),
     Send(PeerId, Vec<u8>),
     Close(PeerId),
     /// The replica is to ask the peer for an answer, and to close the link if none comes.
@@ -71,10 +91,9 @@ pub(super) enum Action {
     EndSearch {
         is_first: bool,
     },
-    /// Silent replicas may be retired now. Each member waits longer than the one before it, so that only one does it.
-    RetireSilent {
-        delay: Duration,
-    },
+    /// The node is to call [`Table::review_roster`].
+    ReadRoster,
+    Retire(ReplicaId),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -91,6 +110,14 @@ struct Entry {
     status: Status,
     /// The id with which the member was reported.
     replica: Option<ReplicaId>,
+    /// The id that it had when it was lost.
+    lost_replica: Option<ReplicaId>,
+    /// When it last had a link while gossip arrived here, or came up.
+    reached: Steady,
+    /// Why it has refused the last attempt.
+    refusal: Option<ErrorKind>,
+    /// It has said during this attempt that its group is full.
+    is_full: bool,
     is_dialling: bool,
     /// Attempts that have ended since it last came up.
     attempts: u32,
@@ -106,6 +133,7 @@ pub(super) struct Table {
     links: Links,
     /// The link for each address, as of the last look at all members.
     routes: BTreeMap<SocketAddr, (PeerId, Link)>,
+    last_look: Steady,
     /// When to look at all members next. Gossip that changes no member and no link does not bring that forward.
     next_look: Steady,
     /// Whether the members may have changed since [`take_has_news`](Self::take_has_news).
@@ -115,6 +143,11 @@ pub(super) struct Table {
     /// The end of the first search for members, while it lasts.
     search_ends: Option<Steady>,
     has_data: bool,
+    /// The refusal which has proved that a group exists without this node. It holds until the node has a peer.
+    shut_out_by: Option<ErrorKind>,
+    retire_after: Option<Duration>,
+    absences: Absences,
+    next_roster: Steady,
     next_retirement: Steady,
     /// The node has said farewell, and waits until then for the others to close their links.
     leaves_at: Option<Steady>,
@@ -123,7 +156,7 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// Makes a table without members, which begins its first search. `since` must be greater than at any earlier run at
+    /// Makes a table without members, which begins its first search. `since` should be greater than at any earlier run at
     /// this address. `seed` is for the random numbers, and has nothing to do with the seed addresses.
     pub(super) fn new(membership: &Membership, since: u64, seed: [u8; 32], now: Steady) -> Self {
         let me = membership.advertise;
@@ -136,11 +169,16 @@ impl Table {
             entries: BTreeMap::new(),
             links: Links::default(),
             routes: BTreeMap::new(),
+            last_look: now,
             next_look: now,
             has_news: false,
             seeds: vec![None; membership.seeds.len()],
             search_ends: Some(now + membership.first_after),
             has_data: false,
+            shut_out_by: None,
+            retire_after: membership.retire_after,
+            absences: Absences::default(),
+            next_roster: now,
             next_retirement: now,
             leaves_at: None,
             draw: Draw::new(seed),
@@ -165,7 +203,25 @@ impl Table {
         self.links.select(|link| link.addr.is_some())
     }
 
-    /// Returns whether the members may have changed since the last call.
+    /// Returns why the node is refused, if it is. It is shut out while more addresses refuse it than are linked with it, so
+    /// that new nodes which have met only each other do not pass for the group.
+    ///
+    /// Two incompatible nodes refuse each other. The one that has ended its search and `has_edits` is the group.
+    pub(super) fn refusal(&self, has_edits: bool) -> Option<GroupRefusal> {
+        let refusals = self.entries.values().filter_map(|entry| entry.refusal);
+        let kind = refusals.clone().next().or(self.shut_out_by)?;
+        let is_established = has_edits && self.search_ends.is_none();
+        let against = refusals.filter(|kind| *kind == ErrorKind::Busy || !is_established).count();
+        Some(GroupRefusal { kind, is_shut_out: self.shut_out_by.is_some() || against > self.count_peers() })
+    }
+
+    /// Counts the addresses that are linked and do not refuse this node: members, and seeds that only listen.
+    fn count_peers(&self) -> usize {
+        let refuses = |addr: &SocketAddr| self.entries.get(addr).is_some_and(|entry| entry.refusal.is_some());
+        self.routes.iter().filter(|(addr, (_, link))| link.replica.is_some() && !refuses(addr)).count()
+    }
+
+    /// Returns whether the members or the refusal may have changed since the last call.
     pub(super) fn take_has_news(&mut self) -> bool {
         std::mem::take(&mut self.has_news)
     }
@@ -193,7 +249,7 @@ impl Table {
                 link.addr = Some(addr);
                 link.was_dialled = true;
             }
-            Input::DialEnded(addr, pause_min) => self.plan_dial(addr, pause_min, now),
+            Input::DialEnded(addr, refusal) => self.end_dial(addr, refusal, now),
             Input::Opened(link, replica) => self.links.entry(link, now).replica = Some(replica),
             Input::Heard(link, bytes) => self.hear(link, &bytes, now),
             Input::HasData => self.has_data = true,
@@ -211,7 +267,18 @@ impl Table {
     fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
         // What was under way on a link that has been closed since is dropped.
         let Some(link) = self.links.get_mut(from) else { return };
-        let Some(addr) = self.swim.hear(bytes, now) else { return };
+        let addr = match self.swim.hear(bytes, now) {
+            Ok(addr) => addr,
+            // The newcomer closes the link. To close it here would drop the answer.
+            Err(Dropped::Full) => return self.actions.push_back(Action::Send(from, FULL.to_vec())),
+            Err(Dropped::Invalid) => {
+                if let Some(addr) = link.addr.filter(|_| link.was_dialled && bytes == FULL) {
+                    self.entries.entry(addr).or_default().is_full = true;
+                    self.close(|link| link.addr == Some(addr));
+                }
+                return;
+            }
+        };
         link.heard = now;
         link.has_gossiped = true;
 
@@ -227,6 +294,11 @@ impl Table {
             if addr < self.me {
                 self.close(|other| other.was_dialled && other.addr == Some(addr) && other.replica == replica);
             }
+        }
+
+        // SWIM reports no return of a member that only this node has lost.
+        if !self.is_up(addr) && self.swim.up().contains(&addr) {
+            self.add(addr, now);
         }
     }
 
@@ -254,18 +326,24 @@ impl Table {
         Some(self.swim.poll_timeout().map_or(self.next_look, |due| due.min(self.next_look)))
     }
 
-    /// Runs the periodic pass over all members: it closes silent links, reports new ids, dials, ends the first search,
-    /// and allows retirements. Then it schedules the next pass.
+    /// Runs the periodic pass over all members: it closes silent links, loses unlinked members, reports new ids, dials,
+    /// ends the first search, and asks for the roster. Then it schedules the next pass.
     fn look_at_members(&mut self, now: Steady) {
         self.has_news = true;
         self.close_silent(now);
+        self.lose_unlinked(now);
         let routes = self.links.routes();
         self.identify(&routes);
         let seeds = self.update_entries();
         let next_dial = self.dial(&routes, &seeds, now);
-        self.end_search(now);
-        self.retire(now);
         self.routes = routes;
+        self.review_refusals();
+        self.end_search(now);
+        if self.retire_after.is_some() && now >= self.next_roster {
+            self.next_roster = now + self.probe;
+            self.actions.push_back(Action::ReadRoster);
+        }
+        self.last_look = now;
 
         // The timers of links, of the search and of retirements need not be exact.
         let soon = now + self.probe;
@@ -282,11 +360,14 @@ impl Table {
     }
 
     /// Introduces this node once on each link that it has dialled, and repeatedly to whoever is no member yet.
+    ///
+    /// If nobody is heard, it asks all for an answer in this way. Among many dead members, SWIM rarely probes a live one.
     fn announce(&mut self, now: Steady) {
+        let is_quiet = now - self.swim.heard() >= self.probes(SEEDS_EVERY);
         for id in self.links.select(|link| link.replica.is_some()) {
             let Some(link @ Link { addr: Some(addr), .. }) = self.links.get_mut(id).copied() else { continue };
             let is_overdue = now - link.announced.unwrap_or(link.heard) >= self.probes(SEEDS_EVERY);
-            if link.was_dialled && link.announced.is_none() || is_overdue && !self.is_up(addr) {
+            if link.was_dialled && link.announced.is_none() || is_overdue && (is_quiet || !self.is_up(addr)) {
                 self.links.entry(id, now).announced = Some(now);
                 self.swim.announce(addr, now);
             }
@@ -308,32 +389,78 @@ impl Table {
         }
     }
 
-    /// Updates the entries for the members that SWIM has found up, down or gone. The lower of two addresses may dial a
-    /// new member at once, and the higher one later.
+    /// Updates the entries for the members that SWIM has found up, down or gone.
     fn apply_swim_changes(&mut self, now: Steady) {
         while let Some(change) = self.swim.poll_change() {
-            self.next_look = now;
+            let (Change::Up(addr) | Change::Down(addr) | Change::Left(addr)) = change;
+            let entry = self.entries.get(&addr);
+            let status = entry.map_or_default(|entry| entry.status);
+            let replica = entry.and_then(|entry| entry.replica.or(entry.lost_replica));
             match change {
-                Change::Up(addr) => {
-                    let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
-                    self.next_retirement = self.next_retirement.max(now + self.probes(SETTLED_AFTER));
-                    let entry = self.entries.entry(addr).or_default();
-                    entry.status = Status::Up;
-                    entry.attempts = 0;
-                    entry.next_dial = now + wait;
+                Change::Up(_) => self.add(addr, now),
+                _ if status == Status::Unknown => {}
+                // A process that came and went without a link may have left properly. Those who knew it dial it.
+                Change::Down(_) if replica.is_none() => self.remove(addr, Status::Unknown, MemberEvent::Lost, now),
+                Change::Down(_) => self.remove(addr, Status::Lost(now), MemberEvent::Lost, now),
+                Change::Left(_) => {
+                    self.note_gone(replica);
+                    self.remove(addr, Status::Unknown, MemberEvent::Left, now);
                 }
-                Change::Down(addr) => self.remove(addr, Status::Lost(now), MemberEvent::Lost),
-                Change::Left(addr) => self.remove(addr, Status::Unknown, MemberEvent::Left),
             }
+        }
+    }
+
+    /// Makes an address a member. The lower of two addresses may dial at once, and the higher one later.
+    fn add(&mut self, addr: SocketAddr, now: Steady) {
+        let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
+        self.next_look = now;
+        self.next_retirement = self.next_retirement.max(now + self.probes(SETTLED_AFTER));
+
+        let entry = self.entries.entry(addr).or_default();
+        entry.status = Status::Up;
+        entry.reached = now;
+        entry.attempts = 0;
+        entry.next_dial = now + wait;
+    }
+
+    /// Notes that a replica is behind no partition, if this node retires any.
+    fn note_gone(&mut self, replica: Option<ReplicaId>) {
+        if let (Some(replica), Some(_)) = (replica, self.retire_after) {
+            self.absences.note_gone(replica);
+        }
+    }
+
+    /// Removes the members that have long had no link, and all if no gossip arrives. SWIM takes far longer then, as it
+    /// suspects one member at a time, and stretches its suspicion. This verdict is not gossiped.
+    fn lose_unlinked(&mut self, now: Steady) {
+        let routes = self.links.routes();
+        let patience = self.probes(UNLINKED_FOR);
+        let was_suspended = now - self.last_look > self.probes(2);
+
+        let mut unlinked = Vec::new();
+        for (addr, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.status == Status::Up) {
+            if was_suspended {
+                entry.reached = now;
+            } else if routes.get(addr).is_some_and(|(_, link)| link.replica.is_some()) {
+                entry.reached = entry.reached.max(self.swim.heard());
+            }
+            if now - entry.reached >= patience {
+                unlinked.push(*addr);
+            }
+        }
+        for addr in unlinked {
+            self.remove(addr, Status::Lost(now), MemberEvent::Lost, now);
         }
     }
 
     /// Gives a former member its new `status`, reports it with `event` if its joining was reported, and closes its
     /// links.
-    fn remove(&mut self, address: SocketAddr, status: Status, event: fn(Member) -> MemberEvent) {
+    fn remove(&mut self, address: SocketAddr, status: Status, event: fn(Member) -> MemberEvent, now: Steady) {
+        self.next_look = now;
         let entry = self.entries.entry(address).or_default();
         entry.status = status;
         let replica = entry.replica.take();
+        entry.lost_replica = replica.or(entry.lost_replica).filter(|_| status != Status::Unknown);
         self.actions.extend(replica.map(|replica| Action::Report(event(Member { address, replica }))));
         // Close the links to this address, and those of this replica that have no address yet. A link to another
         // address stays, as the replica may have come back there.
@@ -362,15 +489,18 @@ impl Table {
 
     /// Reports the members whose ids have become known, or have changed.
     fn identify(&mut self, routes: &BTreeMap<SocketAddr, (PeerId, Link)>) {
+        let mut replaced = Vec::new();
         for (&address, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.status == Status::Up) {
             let Some(replica) = routes.get(&address).and_then(|(_, link)| link.replica) else { continue };
             let before = entry.replica.replace(replica);
+            replaced.extend(before.or(entry.lost_replica.take()).filter(|earlier| *earlier != replica));
             if before != Some(replica) {
                 self.actions
                     .extend(before.map(|replica| Action::Report(MemberEvent::Lost(Member { address, replica }))));
                 self.actions.push_back(Action::Report(MemberEvent::Joined(Member { address, replica })));
             }
         }
+        replaced.into_iter().for_each(|earlier| self.note_gone(Some(earlier)));
     }
 
     /// Adds entries for the addresses of the seeds, evicts the oldest lost members beyond the limit, and drops entries
@@ -398,14 +528,16 @@ impl Table {
         now: Steady,
     ) -> Option<Steady> {
         let mut next: Option<Steady> = None;
+        let has_room = self.swim.up().len() < self.members_max;
         for (addr, entry) in &mut self.entries {
-            let is_wanted = entry.status != Status::Unknown || seeds.contains(addr);
+            let is_seed = seeds.contains(addr);
+            let is_wanted = self.swim.up().contains(addr) || has_room && (entry.status != Status::Unknown || is_seed);
             if !is_wanted || entry.is_dialling || routes.contains_key(addr) {
                 continue;
             }
             if entry.next_dial <= now {
                 entry.is_dialling = true;
-                self.actions.push_back(Action::Dial(*addr));
+                self.actions.push_back(Action::Dial(Target { addr: *addr, is_seed }));
             } else {
                 next = next.into_iter().chain([entry.next_dial]).min();
             }
@@ -413,14 +545,25 @@ impl Table {
         next
     }
 
-    /// Schedules the next attempt after one has ended, with jitter and at least `pause_min` from now. A lost member
-    /// waits an eighth of the time since it was lost. For seeds and members, the pause doubles from 100 ms.
-    fn plan_dial(&mut self, addr: SocketAddr, pause_min: Duration, now: Steady) {
+    /// Notes the refusal of an attempt that has ended, and schedules the next one with jitter. A lost member waits an eighth
+    /// of the time since it was lost. For seeds and members, the pause doubles from 100 ms.
+    fn end_dial(&mut self, addr: SocketAddr, refusal: Option<ErrorKind>, now: Steady) {
         let is_seed = self.seeds.iter().flatten().flatten().any(|seed| *seed == addr);
         let probe = self.probe;
         let soon_max = self.probes(SEEDS_EVERY);
         let lost_max = self.probes(LOST_EVERY_MAX);
+
+        // A newcomer that is refused as unknown knows this node, and dials it meanwhile.
+        let pause_min = if refusal.is_some() { self.probes(HEAD_START) } else { Duration::ZERO };
         let Some(entry) = self.entries.get_mut(&addr) else { return };
+
+        // At any address but a seed, a misfit is somebody else's process, and says nothing about this node.
+        let is_full = std::mem::take(&mut entry.is_full);
+        entry.refusal = if is_full { Some(ErrorKind::Busy) } else { refusal.filter(|_| is_seed) };
+        if is_full || self.search_ends.is_some() {
+            self.shut_out_by = entry.refusal.or(self.shut_out_by);
+        }
+
         let pause = match entry.status {
             Status::Lost(since) if !is_seed => ((now - since) / 8).clamp(probe, lost_max),
             _ => Duration::from_millis(100 << entry.attempts.min(16)).min(soon_max),
@@ -430,10 +573,26 @@ impl Table {
         entry.next_dial = now + self.draw.between(pause / 2, pause).max(pause_min);
     }
 
+    /// Forgets the refusals of the addresses that have admitted this node since. A full group opens a link before it refuses,
+    /// so there only gossip shows that.
+    fn review_refusals(&mut self) {
+        for (addr, (_, link)) in &self.routes {
+            if let Some(entry) = self.entries.get_mut(addr).filter(|_| link.replica.is_some()) {
+                entry.refusal.take_if(|kind| *kind != ErrorKind::Busy || link.has_gossiped);
+            }
+        }
+        if self.count_peers() > 0 {
+            self.shut_out_by = None;
+        }
+    }
+
     /// Ends the first search for members once all that can be found are identified, if there are no seeds, or when its
-    /// time is over. A node that has found nobody is then the first of its group.
+    /// time is over. A node that has found nobody is then the first of its group. One that is shut out searches on.
     fn end_search(&mut self, now: Steady) {
         let Some(ends) = self.search_ends else { return };
+        if self.refusal(self.has_data).is_some_and(|refusal| refusal.is_shut_out) {
+            return;
+        }
         let has_members = self.entries.values().any(|entry| entry.replica.is_some());
 
         // Two new nodes may meet each other before they meet one that has the data. So a node with an empty store keeps
@@ -450,18 +609,40 @@ impl Table {
         }
     }
 
-    /// Allows the retirement of silent replicas once in each interval, after the membership has settled. Members with
-    /// higher addresses get a longer delay, so that only one acts. A node that hears no gossip retires nobody, as it
-    /// may be the one that is cut off.
-    fn retire(&mut self, now: Steady) {
+    /// Takes the other replicas that the node knows, and retires those that are gone and have been silent for long enough.
+    ///
+    /// It waits until the membership has settled. Members with higher addresses wait longer, so that only one acts. A node
+    /// that hears no gossip retires nobody, as it may be the one that is cut off.
+    pub(super) fn review_roster(&mut self, roster: &[ReplicaStatus], now: Steady) {
+        let Some(retire_after) = self.retire_after else { return };
+        let members = self.members();
+        let is_member = |id| members.iter().any(|member| member.replica == id);
+        let outsiders = Vec::from_iter(roster.iter().filter(|other| !is_member(other.id)));
+        let last_gossip = |member: &Member| {
+            let (link, _) = self.routes.get(&member.address)?;
+            self.links.get(*link).filter(|link| link.has_gossiped).map(|link| link.heard)
+        };
+        let heard = Vec::from_iter(members.iter().map(last_gossip));
+        self.absences.review(&outsiders, &heard, now);
+
         if self.links.select(|link| link.has_gossiped && now - link.heard <= self.probes(SEEDS_EVERY)).is_empty() {
             self.next_retirement = now + self.probes(SILENT_FOR);
         }
-        if now >= self.next_retirement {
-            self.next_retirement = now + self.probe;
-            let before_me = self.up().iter().filter(|addr| **addr < self.me).count();
-            let delay = self.probes(u32::try_from(2 * before_me).unwrap_or(u32::MAX));
-            self.actions.push_back(Action::RetireSilent { delay });
+        if now < self.next_retirement {
+            return;
+        }
+
+        // Others may still reach a member that only this node has lost.
+        let lost_here = Vec::from_iter(self.swim.up().iter().filter_map(|addr| self.entries.get(addr)?.lost_replica));
+        let before_me = members.iter().filter(|member| member.address < self.me).count();
+        let after = retire_after.saturating_add(self.probes(u32::try_from(2 * before_me).unwrap_or(u32::MAX)));
+        for other in outsiders.into_iter().filter(|other| !other.is_linked) {
+            if other.silent_for > after
+                && !lost_here.contains(&other.id)
+                && self.absences.may_retire(other.id, members.len())
+            {
+                self.actions.push_back(Action::Retire(other.id));
+            }
         }
     }
 }
