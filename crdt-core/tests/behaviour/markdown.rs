@@ -219,6 +219,22 @@ fn no_stored_value_becomes_markup_or_a_script() {
 }
 
 #[test]
+fn plain_text_begins_no_automatic_link() {
+    let commented = json!({ "text": "//a.example", "marks": { "comment:1": true } });
+    let linked = json!({ "text": "here", "marks": { "link": { "href": "https://www.a.example/@ada" } } });
+    for (content, markdown) in [
+        (json!("https://a.example/<img src=x>?v=1&t=4"), r"https\://a.example/\<img src=x>?v=1\&t=4"),
+        (json!("Mail: ada@WWW.a.example, or @ada."), r"Mail: ada\@WWW\.a.example, or @ada."),
+        (json!([{ "text": "https:" }, commented]), r"https\://a.example"),
+        (json!([linked]), "[here](https://www.a.example/@ada)"),
+    ] {
+        let page = Page::of(&json!([{ "content": content }]));
+        assert_eq!(page.markdown().trim_end(), markdown);
+        assert_eq!(Page::parsed(markdown).0.to_plain_text(), page.0.to_plain_text());
+    }
+}
+
+#[test]
 fn an_svg_is_exported_as_an_image_and_not_as_a_link() {
     let url = "data:image/svg+xml;base64,AA";
     let content =

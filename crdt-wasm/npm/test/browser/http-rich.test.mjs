@@ -4,6 +4,9 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 import { blocksOf } from "crdt-wasm/prosemirror-rich";
+import { JSDOM } from "jsdom";
+import { micromark } from "micromark";
+import { gfm, gfmHtml } from "micromark-extension-gfm";
 
 import { until } from "../help.mjs";
 import { seeds } from "../plain/data.mjs";
@@ -79,4 +82,19 @@ test("a backend that mends a letter through Markdown changes nothing else, and k
     await until(() => JSON.stringify(body).includes("正"));
   }
   assert.match((await relay.patch("page", { body: "html" }, [{ op: "set", path: ["body"], value: "<p>" }])).detail, /blocks, or as a string of Markdown/);
+});
+
+test("GitHub's Markdown reads exported URLs and addresses as the text that was typed", async (context) => {
+  const relay = await startApi(context);
+  const starts = ["https://a.example/", "HTTP://a.example/", "www.a.example/", "(WWW.a.example/", "mailto:ada@a.example", "ada_@a.example"];
+  const ends = ["<img src=x onerror=a()>", "?v=1&t=4", "*a*_b_~c~[d](e)`f`|\\", "&amp;"];
+  const texts = starts.flatMap((start) => ends.map((end) => start + end));
+  // A comment, which Markdown lacks, may begin anywhere.
+  const blocks = texts.flatMap((text) => [1, 2, 3, 4, 5, 6, 7].map((at) => ({ content: [{ text: text.slice(0, at) }, { text: text.slice(at), marks: { "comment:1": true } }] })));
+  await relay.patch("notes", { body: "richText" }, [{ op: "set", path: ["body"], value: blocks }]);
+
+  const { data } = await relay.get("notes", { query: { schema: JSON.stringify({ body: "markdown" }) } });
+  const html = micromark(data.body, { allowDangerousHtml: true, extensions: [gfm()], htmlExtensions: [gfmHtml()] });
+  const elements = Array.from(JSDOM.fragment(html).querySelectorAll("*"), ({ tagName, textContent }) => [tagName, textContent]);
+  assert.deepEqual(elements, blocks.map(({ content }) => ["P", content[0].text + content[1].text]));
 });

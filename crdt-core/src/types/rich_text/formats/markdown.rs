@@ -86,6 +86,7 @@ fn line(content: &[Inline]) -> String {
     fn letters(content: &[Inline]) -> impl Iterator<Item = [Option<&str>; 6]> {
         content.iter().flat_map(|inline| core::iter::repeat_n(marks_of(inline), inline.text.chars().count()))
     }
+    let content = &joined(content);
     let [with_signs, with_tags] = [true, false].map(|uses_signs| inlines(content, uses_signs));
     let is_right = |read: Vec<Block>| read.len() == 1 && letters(&read[0].content).eq(letters(content));
     if with_signs == with_tags || parse::blocks(&with_signs, &Names::default()).is_ok_and(is_right) {
@@ -93,6 +94,20 @@ fn line(content: &[Inline]) -> String {
     } else {
         with_tags
     }
+}
+
+/// Joins neighbouring texts that differ only in marks which Markdown lacks, so that a URL across them is escaped, too.
+fn joined(content: &[Inline]) -> Vec<Inline> {
+    let mut joined = Vec::<Inline>::new();
+    for inline in content {
+        match joined.last_mut() {
+            Some(last) if last.embed.is_empty() && inline.embed.is_empty() && marks_of(last) == marks_of(inline) => {
+                last.text.push_str(&inline.text);
+            }
+            _ => joined.push(inline.clone()),
+        }
+    }
+    joined
 }
 
 /// Writes the content of one block as a line of Markdown. With `uses_signs`, marks get their signs where they have any,
@@ -133,7 +148,7 @@ fn inlines(content: &[Inline], uses_signs: bool) -> String {
 }
 
 fn leaf(inline: &Inline) -> String {
-    let words = escaped(&label(inline, if inline.embed.is_empty() { "\u{2028}" } else { " " }));
+    let words = unlinked(&escaped(&label(inline, if inline.embed.is_empty() { "\u{2028}" } else { " " })));
     match image_of(&inline.embed) {
         _ if inline.embed.is_empty() => words,
         Some(url) => format!("![{words}]({})", destination(url)),
@@ -171,6 +186,26 @@ fn escaped(text: &str) -> String {
         }
     }
     escaped
+}
+
+/// Escapes the sign at which GitHub's Markdown would take text for a URL or an email address. Inside such an automatic
+/// link a backslash is no escape: it would show, and the tag behind it would be real.
+fn unlinked(text: &str) -> String {
+    let mut unlinked = String::new();
+    for (at, character) in text.char_indices() {
+        let (before, after) = text.as_bytes().split_at(at);
+        let begins_link = match character {
+            ':' => after.starts_with(b"://"),
+            '.' => before.last_chunk::<3>().is_some_and(|word| word.eq_ignore_ascii_case(b"www")),
+            '@' => before.last().is_some_and(|last| *last != b' '),
+            _ => false,
+        };
+        if begins_link {
+            unlinked.push('\\');
+        }
+        unlinked.push(character);
+    }
+    unlinked
 }
 
 fn destination(url: &str) -> String {
