@@ -22,7 +22,10 @@
 //! A decoder encodes again what it has read and compares the bytes. So it accepts only the canonical encoding of a
 //! value. There is one exception: it also reads more than 256 structs with more than 256 fields as release `b7c24c6`
 //! spells them.
+//!
+//! These bytes have no checksum. [`Causal::encode_checked`](crate::Causal::encode_checked) adds one around them.
 
+mod checked;
 mod column;
 mod decode;
 mod dots;
@@ -34,6 +37,8 @@ mod memo;
 mod packed;
 mod short;
 
+#[doc(hidden)]
+pub use checked::Checked;
 pub use column::ColumnTag;
 pub use decode::{DecodeLimits, Decoder};
 pub use encode::Encoder;

@@ -22,7 +22,7 @@ mod state;
 use core::marker::PhantomData;
 use core::panic::RefUnwindSafe;
 
-use crdt_core::codec::{DecodeLimits, Decoder};
+use crdt_core::codec::{Canonical, DecodeLimits, Decoder};
 use crdt_core::{Causal, Checkpoint, DecodeError, Delta, DotSet, DotStore, Kind};
 
 pub(crate) use self::checkpoint::CheckpointOps;
@@ -147,7 +147,8 @@ impl<S: DotStore, M: Holds<S>> Constructors<M> for Store<S> {
     }
 
     fn decode_within(&self, bytes: &[u8], limits: DecodeLimits) -> Result<M::Delta, DecodeError> {
-        Delta::decode_within(bytes, limits).map(M::from_delta)
+        // Only canonical bytes, which every peer reads. The method of `Delta` also takes the checked form.
+        <Delta<_> as Canonical>::decode_within(bytes, limits).map(M::from_delta)
     }
 
     fn read_from(&self, own: DotSet, from: &mut Decoder<'_>) -> Result<M::Delta, DecodeError> {

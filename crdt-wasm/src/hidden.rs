@@ -111,8 +111,15 @@ pub fn erase_hidden(doc: u32, handle: u32) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn encode_shown(doc: u32) -> Vec<u8> {
     bytes(|out| {
-        with(doc, |doc| Ok(doc.replica.state().without_hidden(&doc.shape).encode())).map(|state| out.raw(&state))
+        with(doc, |doc| Ok(doc.replica.state().without_hidden(&doc.shape).encode_checked()))
+            .map(|state| out.raw(&state))
     })
+}
+
+/// The state with its hidden data, and without the id of its scope.
+#[wasm_bindgen]
+pub fn encode_exact(doc: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(out.raw(&doc.replica.state().encode_checked()))))
 }
 
 impl Doc {

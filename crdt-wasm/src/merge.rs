@@ -3,17 +3,21 @@
 //!
 //! ```text
 //! 0xC1 …                                     a bare state, as any Rust program writes it
-//! 0xD0 · scope 16 · state                    a state that says whose it is
-//! 0xD1 · scope 16 · bytes (dots) · delta     what somebody who has seen those dots lacks
-//! 0xD2 to 0xDF                               kept for newer versions
+//! 0xD6 …                                     a state or a delta with a label and a checksum: crdt-core's `Checked`
+//! 0xD0 · scope 16 · state                    a state of release `90405b14` or older
+//! 0xD1 · scope 16 · bytes (dots) · delta     a delta of those releases
+//! others up to 0xDF                          kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
+//!
+//! The label of a copy is empty, and that of a document's state is its scope. That of a delta is the scope, and the dots
+//! that its receiver must have seen.
 //!
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use std::borrow::Cow;
 
-use crdt_sync::crdt_core::codec::DecodeLimits;
+use crdt_sync::crdt_core::codec::{Checked, DecodeLimits};
 use crdt_sync::crdt_core::{Causal, Delta, Document, DotSet};
 use crdt_sync::{Event, LinkKind, PeerId};
 
@@ -32,21 +36,48 @@ const CORE: u8 = 0xC0;
 /// Deltas that may wait for what they build on. Dropping one is safe: it was not acknowledged.
 const WAITING_MAX: usize = 64;
 
+/// An encoded state or delta, with what its form says about it.
+pub(crate) struct Carried<'b> {
+    /// The document that it belongs to. Any document takes a copy, which has none.
+    scope: Option<&'b [u8]>,
+    /// The dots that a delta builds on. A state has none.
+    since: Option<&'b [u8]>,
+    pub(crate) content: &'b [u8],
+}
+
+impl<'b> Carried<'b> {
+    /// Takes apart any form but a frame, and verifies its checksum if it has one.
+    pub(crate) fn read(bytes: &'b [u8]) -> Result<Self, Code> {
+        if let [form @ (STATE | SINCE), rest @ ..] = bytes {
+            let mut from = In::new(rest);
+            let scope = Some(from.raw(16)?);
+            let since = if *form == SINCE { Some(from.bytes()?) } else { None };
+            return Ok(Self { scope, since, content: from.rest() });
+        }
+
+        let Checked { label, content } = Checked::decode(bytes)?;
+        if content.first().is_some_and(|first| first & 0xF0 == STATE) {
+            return Err(Code::UnsupportedFormat);
+        }
+        if label.is_empty() {
+            return Ok(Self { scope: None, since: None, content });
+        }
+        let (scope, since) = label.split_at_checked(16).ok_or(Code::UnsupportedFormat)?;
+        Ok(Self { scope: Some(scope), since: (!since.is_empty()).then_some(since), content })
+    }
+}
+
 impl Doc {
     pub(crate) fn encode(&self, out: &mut Out) {
-        out.u8(STATE);
-        out.raw(&self.scope().to_bytes());
-        out.raw(&self.replica.state().encode());
+        out.raw(&Checked { label: &self.scope().to_bytes(), content: &self.replica.state().encode() }.encode());
     }
 
     pub(crate) fn delta_since(&self, version: &[u8], out: &mut Out) -> Result<(), Code> {
         let state = self.replica.state();
         let seen = dots(version)?.intersection(state.seen());
         let delta = state.delta_since(&seen);
-        out.u8(SINCE);
-        out.raw(&self.scope().to_bytes());
-        out.bytes(&dots_to_bytes(&seen));
-        out.raw(&delta.encode());
+        let label = [&self.scope().to_bytes()[..], &dots_to_bytes(&seen)].concat();
+        out.raw(&Checked { label: &label, content: &delta.encode() }.encode());
         Ok(())
     }
 
@@ -59,22 +90,7 @@ impl Doc {
 
         match bytes.first() {
             None => return Err(Code::BadBytes),
-            Some(first) if first & 0xF0 == CORE => self.merge_state(bytes)?,
-            Some(&STATE) => {
-                let state = self.of_this_scope(bytes)?.rest();
-                self.merge_state(state)?;
-            }
-            Some(&SINCE) => {
-                let mut from = self.of_this_scope(bytes)?;
-                let seen = dots(from.bytes()?)?;
-                let delta = Delta::decode(from.rest())?;
-                // A valid delta of this form retires only dots that its receiver is said to have seen.
-                if !delta.retired().is_subset(&seen) {
-                    return Err(Code::BadBytes);
-                }
-                self.merge_since(delta, seen)?;
-            }
-            Some(first) if first & 0xF0 == STATE => return Err(Code::UnsupportedFormat),
+            Some(first) if matches!(first & 0xF0, CORE | STATE) => self.merge_carried(&Carried::read(bytes)?)?,
             // The first release wrote frames without a checksum, and `completed` adds one to such a frame. No newer
             // version writes those, so one that cannot be decoded counts as damaged.
             Some(_) => match unchecked::completed(bytes) {
@@ -91,11 +107,20 @@ impl Doc {
         Ok(())
     }
 
-    /// Checks the scope that follows the first byte, and returns a reader for the rest.
-    fn of_this_scope<'b>(&self, bytes: &'b [u8]) -> Result<In<'b>, Code> {
-        let mut from = In::new(bytes);
-        from.u8()?;
-        if from.raw(16)? == self.scope().to_bytes() { Ok(from) } else { Err(Code::WrongDocument) }
+    /// Merges a state or a delta, unless it belongs to another document.
+    fn merge_carried(&mut self, carried: &Carried<'_>) -> Result<(), Code> {
+        if carried.scope.is_some_and(|scope| scope != self.scope().to_bytes()) {
+            return Err(Code::WrongDocument);
+        }
+        let Some(since) = carried.since else { return self.merge_state(carried.content) };
+
+        let seen = dots(since)?;
+        let delta = Delta::decode(carried.content)?;
+        // A valid delta of this form retires only dots that its receiver is said to have seen.
+        if !delta.retired().is_subset(&seen) {
+            return Err(Code::BadBytes);
+        }
+        self.merge_since(delta, seen)
     }
 
     fn merge_state(&mut self, bytes: &[u8]) -> Result<(), Code> {

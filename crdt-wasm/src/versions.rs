@@ -108,7 +108,7 @@ pub fn archive_list(doc: u32, stored: &[u8]) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
     with_archive(doc, stored, &mut |_, archive, out| {
-        archive.view(id as u64).iter().for_each(|state| out.raw(&state.encode()));
+        archive.view(id as u64).iter().for_each(|state| out.raw(&state.encode_checked()));
         Ok(())
     })
 }

@@ -65,6 +65,8 @@ pub enum DecodeErrorKind {
     NotCanonical,
     /// A container is of this kind, which only a newer version knows. Keep the bytes, and update the program.
     NewerKind(u8),
+    /// The checksum does not fit: the bytes were changed or cut off. Fetch them again.
+    Damaged,
 }
 
 impl DecodeError {
@@ -106,6 +108,7 @@ impl fmt::Display for DecodeErrorKind {
             DecodeErrorKind::TooManyEntries => "too many entries",
             DecodeErrorKind::TooManyCopies => "copies of field names take too much memory",
             DecodeErrorKind::NotCanonical => "not the canonical spelling",
+            DecodeErrorKind::Damaged => "the bytes are damaged, as their checksum does not fit",
         })
     }
 }

@@ -9,7 +9,7 @@ mod single;
 
 use alloc::vec::Vec;
 
-use crate::codec::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, VERSION_MAX};
+use crate::codec::{Checked, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, VERSION_MAX};
 use crate::state::causal::Invalid;
 use crate::state::entries::Entries;
 use crate::{Causal, Delta, DotSet, DotStore, ReplicaId, Summary, VersionVector};
@@ -299,23 +299,31 @@ impl<S: DotStore> Causal<S> {
         Canonical::encode(self)
     }
 
+    /// Encodes the state with a checksum, so that [`decode`](Self::decode) and `merge` in JavaScript refuse damaged
+    /// bytes. Use it for files, and for transports without a check of their own.
+    #[must_use]
+    pub fn encode_checked(&self) -> Vec<u8> {
+        Checked { label: &[], content: &self.encode() }.encode()
+    }
+
     /// Reads only the seen dots of an encoded state, not its data. A replica that has seen all of them need not decode
     /// the rest.
     ///
     /// # Errors
     /// If the bytes do not start like an encoded state.
     pub fn peek_seen(bytes: &[u8]) -> Result<DotSet, DecodeError> {
+        let bytes = Checked::decode(bytes)?.content;
         let limits = DecodeLimits::of_len(bytes.len());
         let (_, ids, position) = open(bytes, &limits, &[Form::State])?;
         Decoder::within(bytes, position, &ids, limits).dot_set()
     }
 
-    /// Decodes a state.
+    /// Decodes a state, with or without a checksum. It also takes the bytes of `encode` and `copyOf` in JavaScript.
     ///
     /// # Errors
     /// See [`Canonical::decode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        Canonical::decode(bytes)
+        Canonical::decode(Checked::decode(bytes)?.content)
     }
 
     /// Decodes a state, with limits of your own.
@@ -323,7 +331,7 @@ impl<S: DotStore> Causal<S> {
     /// # Errors
     /// See [`Canonical::decode_within`].
     pub fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        Canonical::decode_within(bytes, limits)
+        Canonical::decode_within(Checked::decode(bytes)?.content, limits)
     }
 }
 
@@ -375,12 +383,18 @@ impl<S: DotStore> Delta<S> {
         Canonical::encode(self)
     }
 
-    /// Decodes a delta.
+    /// Encodes the delta with a checksum, so that [`decode`](Self::decode) refuses damaged bytes.
+    #[must_use]
+    pub fn encode_checked(&self) -> Vec<u8> {
+        Checked { label: &[], content: &self.encode() }.encode()
+    }
+
+    /// Decodes a delta, with or without a checksum. It also takes the bytes of `deltaSince` in JavaScript.
     ///
     /// # Errors
     /// See [`Canonical::decode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        Canonical::decode(bytes)
+        Canonical::decode(Checked::decode(bytes)?.content)
     }
 
     /// Decodes a delta, with limits of your own.
@@ -388,7 +402,7 @@ impl<S: DotStore> Delta<S> {
     /// # Errors
     /// See [`Canonical::decode_within`].
     pub fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        Canonical::decode_within(bytes, limits)
+        Canonical::decode_within(Checked::decode(bytes)?.content, limits)
     }
 }
 

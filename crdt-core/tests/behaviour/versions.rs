@@ -235,3 +235,21 @@ fn restored_text_keeps_its_authors_also_where_they_shared_an_id() {
     assert_eq!(authors.among(device.state.seen()), [&ada, &bob]);
     assert_eq!(authors.among(&state.seen().difference(device.state.seen())), [&eve]);
 }
+
+#[test]
+fn checked_bytes_decode_and_no_flipped_bit_in_them_does() {
+    let mut device = written("tea");
+    let delta = device.edit(|root| root.text("body").push(" time"));
+    let [of_state, of_delta] = [device.state.encode_checked(), delta.encode_checked()];
+    assert_eq!(Causal::<Document>::decode(&of_state).unwrap().encode(), device.state.encode());
+    assert_eq!(crdt_core::Delta::<Document>::decode(&of_delta), Ok(delta));
+
+    for bytes in [of_state, of_delta] {
+        for bit in 0..8 * bytes.len() {
+            let mut damaged = bytes.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(Causal::<Document>::decode(&damaged).is_err(), "bit {bit}");
+            assert!(crdt_core::Delta::<Document>::decode(&damaged).is_err(), "bit {bit}");
+        }
+    }
+}

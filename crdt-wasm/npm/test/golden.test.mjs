@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
-import { hex } from "./help.mjs";
+import { hex, stateIn } from "./help.mjs";
 
 const golden = (name) =>
   new Uint8Array(Buffer.from(readFileSync(new URL(`../../../crdt-core/tests/golden/v1/${name}.hex`, import.meta.url), "utf8").replaceAll(/\s/g, ""), "hex"));
@@ -23,8 +23,7 @@ const schema = {
   banned: t.rwSet(),
 };
 
-/** The state alone: what `encode` puts in front of it is one byte and the name of the document. */
-const state = (doc) => hex(doc.encode().subarray(17));
+const state = (doc) => hex(stateIn(doc.encode()));
 
 for (const name of ["record", "document", "nothing"]) {
   test(`the state that a Rust program wrote (${name}) has the same bytes here`, () => {

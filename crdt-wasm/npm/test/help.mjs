@@ -32,6 +32,9 @@ export function meet(a, b) {
 
 export const hex = (bytes) => Buffer.from(bytes).toString("hex");
 
+/** The canonical bytes in those of `encode`: after a byte for the form, one for a length and 16 for the document, and before the checksum. */
+export const stateIn = (encoded) => encoded.subarray(18, -8);
+
 /** A store whose writes wait until the test lets them through. */
 export function gated(store) {
   const waiting = [];

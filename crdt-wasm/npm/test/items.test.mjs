@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { createDoc, t } from "crdt-wasm";
 import { spliced } from "../dist/fields/splice.js";
 import { chance } from "./chance.mjs";
-import { hex, meet } from "./help.mjs";
+import { hex, meet, stateIn } from "./help.mjs";
 
 const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag(), body: t.text(), steps: t.wholeMap(t.text()) });
 const schema = { cards: t.wholeList(card), named: t.wholeMap(card), notes: t.wholeMap(t.text()) };
@@ -129,7 +129,7 @@ test("the bytes are those that Rust writes", () => {
   b.root.notes.set("b", "won");
   agree(a, b, "notes", { b: "won", c: "" });
   const golden = readFileSync(new URL("../../../crdt-core/tests/golden/whole/board.state.hex", import.meta.url), "utf8");
-  assert.equal(hex(a.encode().subarray(17)), golden.replaceAll("\n", ""));
+  assert.equal(hex(stateIn(a.encode())), golden.replaceAll("\n", ""));
 });
 
 /** Follows a document by its events alone. Returns a function that compares. */

@@ -12,7 +12,7 @@ import { folderName } from "../dist/store/name.js";
 import { portPair } from "crdt-wasm/testing";
 
 import { openPieces, writePiece } from "../dist/store/pieces.js";
-import { until } from "./help.mjs";
+import { stateIn, until } from "./help.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -25,10 +25,10 @@ const newerRow = packRows([[Buffer.from("x"), Buffer.from("a new kind of row")]]
 test("bytes with a newer envelope, version or kind", () => {
   const doc = createDoc(options);
   doc.root.tags.add("x");
-  const bytes = doc.encode();
+  const bytes = stateIn(doc.encode());
   const kindAt = Buffer.from(bytes).indexOf("tags") + 4;
-  assert.deepEqual([bytes[0], bytes[17], bytes[kindAt]], [0xd0, 0xc1, 10]);
-  for (const newer of [bytes.with(0, 0xdf), bytes.with(17, 0xcf), bytes.with(kindAt, 60)]) assert.throws(() => createDoc(options).merge(newer), NEWER);
+  assert.deepEqual([bytes[0], bytes[kindAt]], [0xc1, 10]);
+  for (const newer of [doc.encode().with(0, 0xdf), bytes.with(0, 0xcf), bytes.with(kindAt, 60)]) assert.throws(() => createDoc(options).merge(newer), NEWER);
 });
 
 test("a store with a newer row is not opened, and not written", async () => {

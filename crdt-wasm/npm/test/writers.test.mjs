@@ -86,7 +86,7 @@ test("where visits overlap, first deltas are short, and no edit shows before all
 });
 
 test("with any number of writers, equal documents give equal bytes, which older releases read", () => {
-  assert.ok(saved.every((bytes) => bytes[0] === 0xd0));
+  assert.ok(saved.every((bytes) => bytes[0] === 0xd6));
   assert.deepEqual(make(saved.at(-1)).encode(), saved.at(-1));
 });
 

@@ -4,6 +4,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with};
 use super::answer::{bytes, done};
+use crate::merge::Carried;
 use crate::rows;
 
 /// Encodes the bare state.
@@ -12,10 +13,16 @@ pub fn state(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(out.raw(&doc.replica.state().encode()))))
 }
 
-/// Encodes the state with the id of its scope.
+/// Encodes the state with the id of its scope, and a checksum.
 #[wasm_bindgen]
 pub fn encode(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.encode(out))))
+}
+
+/// Answers the bare state in the bytes of `encode`, of a copy or of a version.
+#[wasm_bindgen]
+pub fn bare_state(encoded: &[u8]) -> Vec<u8> {
+    bytes(|out| Ok(out.raw(Carried::read(encoded)?.content)))
 }
 
 /// Answers the digests of the dots and of the content, by which replicas compare their states.

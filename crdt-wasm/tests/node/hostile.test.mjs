@@ -61,7 +61,7 @@ test("no bytes make memory grow by more than sixteen times their length", () => 
     let chance = 1;
     return () => (chance = (Math.imul(chance, 1_103_515_245) + 12_345) >>> 0) >>> 16;
   })();
-  const heads = [[0xc1, 0x00], [0xc1, 0x20], [0xd0], [0xd1], [0x01, 0x02, 0x01]];
+  const heads = [[0xc1, 0x00], [0xc1, 0x20], [0xd0], [0xd1], [0xd6], [0x01, 0x02, 0x01]];
   for (const length of [1 << 10, 1 << 16, 1 << 20]) {
     for (const head of heads) {
       for (const fill of [0x00, 0x7f, 0xff, undefined]) {

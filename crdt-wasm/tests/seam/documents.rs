@@ -394,6 +394,12 @@ fn deltas_merge_in_any_order_and_what_builds_on_more_waits() {
     assert_eq!(sums.state(), from.state());
     assert_eq!(Page::open(4, MEMORY).merge(&since(&versions[0])), Ok((true, 0)));
     assert_eq!(sums.merge(&answer(crdt_wasm::encode(from.doc))), Ok((false, 0)));
+
+    // Rust reads what a page hands out, and a page what Rust does.
+    let mut native = Causal::<Document>::decode(&answer(crdt_wasm::encode(from.doc))).unwrap();
+    assert!(!native.merge(Delta::decode(&since(&versions[1])).unwrap()));
+    assert_eq!(native.encode(), from.state());
+    assert_eq!(Page::open(5, MEMORY).merge(&native.encode_checked()), Ok((true, 0)));
 }
 
 #[test]

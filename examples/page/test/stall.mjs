@@ -179,8 +179,8 @@ export const synced = (page) => page.locator('#state[data-state="synced"]').wait
 /** The canonical bytes of a tab's state, as hexadecimal digits: what any program in Rust writes for the same state. */
 export const bytes = (page) =>
   page.evaluate(async () => {
-    // In front of the state stand a byte for the kind and 16 for the document.
-    const state = (await globalThis.stall.encode()).subarray(17);
+    // In front of the state stand two bytes for the form and 16 for the document, and behind it the checksum.
+    const state = (await globalThis.stall.encode()).subarray(18, -8);
     return Array.from(state, (byte) => byte.toString(16).padStart(2, "0")).join("");
   });
 

@@ -5,6 +5,7 @@ use std::fmt::Display;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use crdt_core::codec::Checked;
 use hyper::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -45,6 +46,15 @@ impl Reply {
 
     pub(super) fn bytes(bytes: &[u8]) -> Self {
         Self { status: 200, body: STANDARD.encode(bytes), is_bytes: true, ..Self::DONE }
+    }
+
+    /// Adds a checksum to the bytes of a state. Any other reply stays as it is.
+    pub(super) fn checked(self) -> Result<Self, Self> {
+        if !self.is_bytes {
+            return Ok(self);
+        }
+        let content = STANDARD.decode(self.body).map_err(Self::unavailable)?;
+        Ok(Self { memory: self.memory, ..Self::bytes(&Checked { label: &[], content: &content }.encode()) })
     }
 
     pub(super) fn with_tag(self, tag: Option<String>) -> Self {

@@ -424,8 +424,8 @@ keepUnwrapped(Doc.prototype, "Doc");
 /** A document in memory. Made by {@link createDoc}. */
 export class MemoryDoc<S extends Schema> extends Doc<S> {
   /**
-   * The whole document as bytes. Replicas with the same edits give the same bytes. Takes time in proportion to the size of the
-   * document. The id of this replica is not included.
+   * The whole document as bytes, with a checksum. Replicas with the same edits give the same bytes. Takes time in proportion to the
+   * size of the document. The id of this replica is not included.
    */
   encode(): Bytes {
     return this.inside.deltas.take("encode", seam.encode)[0];

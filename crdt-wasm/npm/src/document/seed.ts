@@ -6,11 +6,9 @@ import { type Data, hasKind, type Schema } from "../fields/schema.js";
 import { Spot } from "../fields/spot.js";
 import type { Key } from "../fields/tree.js";
 import type { WholeMap } from "../fields/wholemap.js";
-import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { answerOf, bytesOf, ok, seam } from "../ffi/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 
-/** `encode` puts one byte and the scope of the document before the state. */
-const [NAMED, HEAD_BYTES] = [0xd0, 17];
 /** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
 const LOW_BYTES = 5;
 /** A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them. */
@@ -113,10 +111,10 @@ export const forks = new WeakSet<object>();
 export async function copyOf<S extends Schema>(doc: Doc<S>, options?: { hidden?: boolean } | number): Promise<Bytes> {
   // `docs.map(copyOf)` passes an index.
   if (!((options as { hidden?: boolean } | undefined)?.hidden ?? forks.has(doc))) return doc.inside.deltas.takeStored("copyOf", seam.encode_shown);
-  return withoutName(await doc.inside.deltas.takeStored("copyOf", seam.encode));
+  return doc.inside.deltas.takeStored("copyOf", seam.encode_exact);
 }
 
-/** @internal */
+/** @internal The canonical bytes of a state, without the name of its document and the checksum. @throws `BAD_BYTES` for damage. */
 export function withoutName(encoded: Uint8Array): Bytes {
-  return encoded.slice(encoded[0] === NAMED ? HEAD_BYTES : 0);
+  return bytesOf(seam.bare_state(encoded)).slice();
 }

@@ -38,6 +38,8 @@ declare const AbortSignal: { timeout(ms: number): unknown };
 type Listed = Omit<Version, "name" | "time"> & { name: string | null; time: string };
 
 const WITHIN_MS = 60_000;
+/** With the first, the bytes of a version come with a checksum. */
+const ACCEPT = "application/vnd.crdt.checked, */*";
 
 /** By the relay's code, or else by the status. */
 const CODES: Partial<Record<string, CrdtErrorCode>> = {
@@ -94,7 +96,7 @@ class AtRelay<S extends Schema> implements Archive {
     if (this.#doc.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
     const { url, token } = this.#options;
     const word = typeof token === "function" ? await token() : token;
-    const headers = { "content-type": "application/json", ...(word && { authorization: `Bearer ${word}` }) };
+    const headers = { accept: ACCEPT, "content-type": "application/json", ...(word && { authorization: `Bearer ${word}` }) };
     const address = `${url.replace(/^ws/, "http").replace(/\/$/, "")}/v1/documents/${pathOf(this.#doc.documentId, path)}`;
     try {
       const answer = await fetch(address, { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(WITHIN_MS) });

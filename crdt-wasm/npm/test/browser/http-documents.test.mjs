@@ -249,3 +249,15 @@ test("reads and patches wait for a session and for a level, or say that they cou
   assert.equal((await reset(patient)).status, 200);
   assert.deepEqual((await other.get("a", { query: { ...query, ...patient } })).data, { n: 9 });
 });
+
+test("the bytes of a version have a checksum only for a client that asks for one", async (context) => {
+  const relay = await startApi(context, `${API}[versions]\n`);
+  await relay.count("d");
+  const { id } = await relay.call("POST", "documents/d/versions", { body: "{}" });
+  const ask = async (headers) => (await relay.call("GET", `documents/d/versions/${id}`, { query: { format: "bytes" }, headers })).bytes;
+  const [bare, checked] = [await ask({}), await ask({ accept: "application/vnd.crdt.checked" })];
+  assert.deepEqual([bare[0], checked[0], checked.subarray(2, -8)], [0xc1, 0xd6, bare]);
+  const { doc } = relay.client("other", { n: t.counter() });
+  doc.merge(checked);
+  assert.equal(doc.snapshot().n, 1);
+});

@@ -16,4 +16,4 @@ console.log("synced");
 await once(process.stdin, "data");
 await like(196);
 // The package puts a mark and the document's id before the bytes that Rust has.
-console.log(JSON.stringify([...(await doc.encode()).subarray(17)]));
+console.log(JSON.stringify([...(await doc.encode()).subarray(18, -8)]));

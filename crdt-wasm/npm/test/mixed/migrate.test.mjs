@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { meet, sleep } from "../help.mjs";
-import { loadCheckout } from "../releases/checkout.mjs";
+import { sleep } from "../help.mjs";
+import { loadCheckout, meet, stateOf } from "../releases/checkout.mjs";
 
 const { RELEASE, RELEASE_CHECKOUT } = process.env;
 assert.ok(RELEASE && RELEASE_CHECKOUT, "set RELEASE and RELEASE_CHECKOUT");
@@ -23,7 +23,7 @@ function migrated(version, initial, runs = true) {
 /** The bytes of one document, after each of these assignments. */
 function history(...lists) {
   const doc = today.createDoc({ schema: from(today), documentId: "d" });
-  return lists.map((todos) => (doc.assign({ todos }), doc.encode()));
+  return lists.map((todos) => (doc.assign({ todos }), stateOf(doc)));
 }
 
 test(`equal results of ${RELEASE} and of today count once, with the edits of both`, () => {

@@ -10,9 +10,8 @@ import { isDeepStrictEqual } from "node:util";
 import { portPair } from "crdt-wasm/testing";
 
 import { startRelay, startVoters } from "../browser/relay.mjs";
-import { meet } from "../help.mjs";
 import { forSeeds } from "../plain/data.mjs";
-import { loadCheckout } from "../releases/checkout.mjs";
+import { loadCheckout, meet, stateOf } from "../releases/checkout.mjs";
 import { dataOf, documentId, editAll, schemaOf } from "../releases/sample.mjs";
 import { until } from "../wait.mjs";
 
@@ -66,7 +65,7 @@ test(`${RELEASE} edits JSON along, and passes whole JSON on`, () =>
       for (const doc of [older, newer]) doc.root.x.assign(make.vary("json", doc.snapshot().x));
       newer.root.y.assign(make.vary("wholeJson", newer.snapshot().y));
       meet(older, newer);
-      assert.deepEqual([older.snapshot().x, older.encode()], [newer.snapshot().x, newer.encode()]);
+      assert.deepEqual([older.snapshot().x, stateOf(older)], [newer.snapshot().x, stateOf(newer)]);
     }
   }));
 
@@ -208,13 +207,13 @@ test(`a page of ${RELEASE} reads the grants to many visitors, and waits for the 
   bank.root.stock.increment(100);
   for (let n = 1; n <= 40; n++) for (const to of [String(n).padStart(32, "0"), page.replicaId]) assert.ok(bank.root.stock.grant(to, 1));
   assert.ok(bank.root.stock.tryDecrement(5));
-  page.merge(bank.encode());
-  assert.deepEqual([page.root.stock.value, page.root.stock.rights, page.encode()], [95, 40, bank.encode()]);
+  page.merge(stateOf(bank));
+  assert.deepEqual([page.root.stock.value, page.root.stock.rights, stateOf(page)], [95, 40, stateOf(bank)]);
 
   let [saved, visit, sent] = [undefined, bank, undefined];
   for (let n = 0; n < 40; n++) {
     if (saved) page.merge(saved);
-    const next = (visit = make(today, (saved = visit.encode())));
+    const next = (visit = make(today, (saved = stateOf(visit))));
     sent = new Promise((got) => next.onDelta(got));
     next.root.stock.increment(1);
   }

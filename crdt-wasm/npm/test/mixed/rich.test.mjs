@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { nodeOf } from "crdt-wasm/prosemirror-rich";
 import { build } from "esbuild";
 
-import { meet } from "../help.mjs";
+import { meet, stateOf } from "../releases/checkout.mjs";
 import { author, check, schema } from "../rich/author.mjs";
 import { eachSeed, editor, holding, replica } from "../rich/editor.mjs";
 
@@ -21,7 +21,7 @@ test("editors that take turns show one document, and concurrent ones the same te
   await eachSeed(50, async (seed) => {
     const { write, edit, pick, int } = author(seed);
     const base = holding(9, write());
-    const older = old.createDoc({ schema: { body: old.t.richText() }, documentId: "rich", initial: base.encode() });
+    const older = old.createDoc({ schema: { body: old.t.richText() }, documentId: "rich", initial: stateOf(base) });
     const views = await Promise.all([editor(older, schema, [], old.richCollab), ...[1, 2].map((id) => editor(replica(id, base), schema))]);
     const sync = () => [1, 2, 1].forEach((at) => meet(older, views[at].doc));
     for (let round = 0; round < 30; round++) {

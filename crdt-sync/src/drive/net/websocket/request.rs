@@ -35,6 +35,8 @@ impl Endpoint {
             .method(method)
             .uri(format!("{}{path}", url.path().trim_end_matches('/')))
             .header(header::HOST, url.authority().map_or("", |host| host.as_str()))
+            // With the first type, the bytes of a version come with a checksum.
+            .header(header::ACCEPT, "application/vnd.crdt.checked, */*")
             .header(header::CONTENT_TYPE, "application/json");
         if let Some(get) = self.token_source() {
             request = request.header(header::AUTHORIZATION, format!("Bearer {}", get().await?));

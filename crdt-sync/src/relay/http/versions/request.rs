@@ -4,7 +4,7 @@
 //! relay that owns the document carries it out.
 
 use axum::body::Body;
-use hyper::Method;
+use hyper::{Method, header};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -25,6 +25,8 @@ use crate::relay::http::schema::Fields;
 use crate::types::ScopeId;
 
 const EXCEPT_MAX: usize = 1_000;
+/// A client that accepts this media type gets the bytes of a version with a checksum.
+const CHECKED: &str = "application/vnd.crdt.checked";
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::relay::http) enum Wish {
@@ -102,14 +104,18 @@ pub(in crate::relay::http) async fn erase(call: Call, query: Query, body: Body) 
 
 pub(in crate::relay::http) async fn view(call: Call, query: Query, body: Body) -> Outcome {
     let id = version(&call)?;
-    ask(&call, query, body, READ, |Given { query, .. }| {
+    let wish = |Given { query, .. }: Given<'_>| {
         Ok(if query.is("format", "bytes")? {
             Wish::Encode { id }
         } else {
             Wish::View { id, schema: query.text("schema") }
         })
-    })
-    .await
+    };
+    let reply = ask(&call, query, body, READ, wish).await?;
+
+    // Clients of release `90405b14` refuse the checked form, and its relays refuse unknown parameters. So a header asks.
+    let mut accepted = call.head.headers.get_all(header::ACCEPT).iter().filter_map(|types| types.to_str().ok());
+    if accepted.any(|types| types.contains(CHECKED)) { reply.checked() } else { Ok(reply) }
 }
 
 pub(in crate::relay::http) async fn delete(call: Call, query: Query, body: Body) -> Outcome {
