@@ -25,6 +25,16 @@ pub fn unacked(doc: u32) -> f64 {
     number(with_draft(doc, |doc| Ok(doc.present_acks().unacked() as f64)))
 }
 
+/// Answers how many bytes the entries of those edits take.
+#[wasm_bindgen]
+pub fn unacked_bytes(doc: u32) -> f64 {
+    number(with(doc, |doc| {
+        let seen = doc.replica.state().seen().clone();
+        let unacked = doc.present_acks().unacked_among(&seen);
+        Ok(doc.replica.state().restrict(&unacked).encode().len() as f64)
+    }))
+}
+
 /// Answers the confirmations for other tabs: those that it has not answered before, or all.
 #[wasm_bindgen]
 pub fn acks(doc: u32, all: u32) -> Vec<u8> {

@@ -442,8 +442,9 @@ export class MemoryDoc<S extends Schema> extends Doc<S> {
   }
 
   /**
-   * Closes the document, its links and its presence. After that, reading, editing and subscribing throw `DISPOSED`. `status`,
-   * unsubscribing and the snapshots that were read last still work, so that components can unmount in any order.
+   * Hands the last edits to the links that are synced, and closes the document, its links and its presence. After that, reading,
+   * editing and subscribing throw `DISPOSED`. `status`, unsubscribing and the snapshots that were read last still work, so that
+   * components can unmount in any order.
    */
   dispose(): void {
     void this.inside.close();
@@ -484,8 +485,8 @@ export class StoredDoc<S extends Schema> extends Doc<S> {
   closing: Promise<void> | undefined;
 
   /**
-   * Closes the document, its links and listeners. Resolves when all edits are stored and the store is closed. If the same program
-   * opens the document again before that, {@link openDoc} waits.
+   * Closes the document, its links and listeners. Resolves when all edits are stored and handed to the links that are synced, and
+   * the store is closed. If the same program opens the document again before that, {@link openDoc} waits.
    * @throws `STORAGE`, as a rejection, if the last write fails. It resolves if the store had failed before, as that was reported.
    */
   async dispose(): Promise<void> {

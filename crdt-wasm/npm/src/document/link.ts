@@ -11,7 +11,7 @@ import { WasmDoc } from "../ffi/doc.js";
 import type { DocRuntime } from "./runtime.js";
 import { largeRoom } from "../ffi/room.js";
 import type { Schema } from "../fields/schema.js";
-import type { Status } from "./status.js";
+import { type Status, SYNC_WAIT } from "./status.js";
 import { ok, seam } from "../ffi/wasm.js";
 import { Code, Happened, LinkType, Misfit } from "../ffi/tables.js";
 
@@ -114,6 +114,8 @@ export class Links {
   /** When it was last found that the other end of one had the same. */
   lastSyncedMs: number | null = null;
   #hasSyncedWithServer = false;
+  /** Whether the document is closed, but still answers its servers. */
+  #isFinishing = false;
   readonly #met = new Listeners<[]>();
   readonly #left = new Listeners<[replica: string]>();
   readonly #ends = new Listeners<[]>();
@@ -250,8 +252,8 @@ export class Links {
         machine.quietly(() => machine.poll());
         return this.#gone(number);
       }
-      // A document that is being closed only sends.
-      if (inside.core.closed) return;
+      // A document that is being closed only sends, unless an upload needs answers.
+      if (inside.core.closed && !this.#isFinishing) return;
       // A socket's frames come from the event loop, where the stack is empty. Other ports may be called from deep inside the application.
       if (!port.server) largeRoom();
       // Rust checks the frame. One that breaks the rules comes back as an event.
@@ -482,15 +484,56 @@ export class Links {
   }
 
   close(link: LinkHandle): void {
+    if (this.#links.has(link) && link.wires.size > 0) this.#sendRest(link);
     if (!this.#links.delete(link)) return;
     for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
     link.stop();
     this.inside.status.update();
   }
 
-  closeAll(exceptTabs = false): void {
+  /** Hands the ports of a link the latest edits and all frames that wait, however much they have to send. */
+  #sendRest(link: LinkHandle): void {
+    const { core, keeper, writes } = this.inside;
+    if (!keeper && !core.closed && !core.isEditing) this.machine.quietly(() => writes.flush());
+    for (const { port, waiting } of link.wires) for (const frame of waiting.splice(0)) attempt(() => port.send(frame));
+  }
+
+  /** Closes the links that reach nobody. The others stay for the last edits, which can be sent only once they are stored. */
+  beginClosing(): void {
     this.#ends.emit();
-    for (const link of [...this.#links]) if (!exceptTabs || !this.#sharesStore(link)) link.close();
+    for (const link of [...this.#links]) if (link.wires.size === 0) link.close();
+  }
+
+  /** Whether a server lacks more edits than surely fit a frame. It may have to ask for those. */
+  get isUploading(): boolean {
+    const wire = this.#takingServer;
+    if (!wire || !this.machine.usable) return false;
+    return ok(seam.unacked_bytes(this.machine.doc)) > (wire.port.frameMax ?? FRAME_BYTES_MAX) / 2;
+  }
+
+  /** Answers the servers until one has all edits, or none will take them, or it has taken as long as `whenSynced` waits. */
+  async finishUpload(): Promise<void> {
+    const { status } = this.inside;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancel = later(resolve, SYNC_WAIT.within);
+    const forget = status.subscribe(() => {
+      if (status.snapshot().unacked === 0 || !this.#takingServer) resolve();
+    });
+
+    this.#isFinishing = true;
+    await promise;
+    cancel();
+    forget();
+  }
+
+  /** A server that has answered, and has not refused edits. */
+  get #takingServer(): Wire | undefined {
+    return [...this.#wires.values()].find(({ port, peer, isReadOnly, delays }) => port.server && peer && !isReadOnly && !delays?.overQuota);
+  }
+
+  closeAll(): void {
+    this.#ends.emit();
+    for (const link of [...this.#links]) link.close();
   }
 }
 

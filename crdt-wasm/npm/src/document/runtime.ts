@@ -303,16 +303,22 @@ export class DocRuntime implements Outputs {
     core.closed = true;
     core.rows = undefined;
 
-    // The last edits reach `onDelta`. With a store, they do so once they are stored.
-    if (!keeper && this.deltas.hasListeners && !core.isEditing) machine.quietly(() => writes.flush());
+    // Nothing can be sent in the middle of an edit or a poll. Both are synchronous, so they have ended after one microtask.
+    if (this.links && (core.isEditing || machine.telling !== 0)) await undefined;
+
+    // The last edits reach the links and `onDelta`. With a store, they do so once they are stored.
+    if (!keeper && (this.links || this.deltas.hasListeners) && !core.isEditing) machine.quietly(() => writes.flush());
     this.calls.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
     this.#start?.machine.dispose();
     this.identity.giveBack();
-    // Other tabs get the last edits, which can be sent only once they are stored.
-    this.links?.closeAll(true);
+    this.links?.beginClosing();
     this.identity.close();
     writes.unwatchPage();
-    if (!keeper) return this.#free();
+    if (!keeper) {
+      // Without a store, edits that the server lacks exist nowhere else.
+      if (this.links?.isUploading) await this.links.finishUpload();
+      return this.#free();
+    }
 
     // A failure before this call was reported when it happened. Nobody listens for a later one.
     const wasReported = keeper.failure;
