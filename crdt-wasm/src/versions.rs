@@ -7,7 +7,7 @@
 
 use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::{
-    Archive, Authors, Causal, Change, Delta, Document, DotSet, Edit, EditError, GSet, Kind, Merge as _, Node,
+    Archive, Authors, Causal, Change, Delta, Document, Dot, DotSet, Edit, EditError, GSet, Kind, Merge as _, Node,
     ReplicaId, Retention, Value,
 };
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -16,7 +16,7 @@ use crate::code::Code;
 use crate::convert::{self, In, Out};
 use crate::read::Place;
 use crate::replica::Doc;
-use crate::seam::{bytes, done, with, with_draft};
+use crate::seam::{bytes, done, number, with, with_draft};
 
 /// The field in which users sign in.
 const AUTHORS: &str = "$authors";
@@ -149,6 +149,15 @@ pub fn sign_in(doc: u32, user: &[u8]) -> f64 {
             Ok(())
         });
         signed.map(drop)
+    }))
+}
+
+/// Answers 1 if the next edit would count for a user, and else 0.
+#[wasm_bindgen]
+pub fn is_signed_in(doc: u32) -> f64 {
+    number(with(doc, |doc| {
+        let next = Dot::new(doc.replica.id(), doc.own_last() + 1);
+        Ok(f64::from(u8::from(next.is_some_and(|next| doc.authors().of(next).is_some()))))
     }))
 }
 

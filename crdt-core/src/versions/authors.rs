@@ -4,12 +4,12 @@ use alloc::vec::Vec;
 
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
+use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text, Value};
 
 /// Leads from dots to users. A replica id alone does not, as several users may write under it, one after the other.
 ///
 /// Each writer [signs in](Edit::sign_in) to a [`GSet`] of the state. The npm package uses the field `$authors`. Anybody can
-/// claim any name, and the edits of a user who does not sign in count for the one who had the id before.
+/// claim any name. The empty text stands for nobody: sign in with it when the next user of an id is unknown.
 ///
 /// ```
 /// use crdt_core::archive::Authors;
@@ -29,8 +29,8 @@ use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
 /// ```
 #[derive(Clone, Debug)]
 pub struct Authors<T> {
-    /// Ascending. Each holds from its own dot on, so it follows edits that are reissued with it.
-    claims: Vec<(Dot, T)>,
+    /// Ascending. Each holds from its own dot on, so it follows edits that are reissued with it. `None` is nobody.
+    claims: Vec<(Dot, Option<T>)>,
 }
 
 impl<T: Element> Authors<T> {
@@ -38,7 +38,9 @@ impl<T: Element> Authors<T> {
     #[must_use]
     pub fn new(users: &GSet<T>) -> Self {
         let mut claims = Vec::new();
-        users.visit(&mut |dots, place| dots.iter().for_each(|dot| claims.push((dot, users.entry(dot, &place)))));
+        users.visit(&mut |dots, place| {
+            dots.iter().for_each(|dot| claims.push((dot, somebody(users.entry(dot, &place)))))
+        });
         claims.order_by_key(|(dot, _)| *dot);
         Self { claims }
     }
@@ -47,7 +49,7 @@ impl<T: Element> Authors<T> {
     #[must_use]
     pub fn of(&self, dot: Dot) -> Option<&T> {
         let (since, user) = self.claims[..self.up_to(dot)].last()?;
-        (since.replica() == dot.replica()).then_some(user)
+        if since.replica() == dot.replica() { user.as_ref() } else { None }
     }
 
     /// Returns the passages of a text in order: who typed each, and how many characters it has.
@@ -62,7 +64,10 @@ impl<T: Element> Authors<T> {
     pub fn among(&self, dots: &DotSet) -> Vec<&T> {
         let of_run = |(replica, first, last)| {
             let [first, last] = [first, last].map(|counter| Dot::known(replica, counter));
-            self.claims[self.up_to(first)..self.up_to(last)].iter().map(|(_, user)| user).chain(self.of(first))
+            self.claims[self.up_to(first)..self.up_to(last)]
+                .iter()
+                .filter_map(|(_, user)| user.as_ref())
+                .chain(self.of(first))
         };
         let mut users: Vec<_> = dots.runs().through(of_run).collect();
         users.order();
@@ -82,8 +87,14 @@ impl<T: Element> Edit<'_, GSet<T>> {
     pub fn sign_in(&mut self, user: impl Into<T>) {
         let user = user.into();
         let next = self.next_dot(1);
-        if self.view().zip(next).is_none_or(|(users, next)| Authors::new(users).of(next) != Some(&user)) {
+        let present = self.view().zip(next).and_then(|(users, next)| Authors::new(users).of(next).cloned());
+        if next.is_none() || present != somebody(user.clone()) {
             self.put(user);
         }
     }
+}
+
+/// Returns the user, unless it is the empty text.
+fn somebody<T: Element>(user: T) -> Option<T> {
+    if matches!(user.to_value(), Value::Text(name) if name.is_empty()) { None } else { Some(user) }
 }

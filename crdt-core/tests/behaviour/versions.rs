@@ -253,3 +253,17 @@ fn checked_bytes_decode_and_no_flipped_bit_in_them_does() {
         }
     }
 }
+
+#[test]
+fn the_empty_name_ends_the_claim_of_a_user() {
+    let mut device = written("?");
+    for user in ["", "ada", "", ""] {
+        let _ = device.edit(|root| {
+            root.g_set("by").sign_in(user);
+            root.text("body").push("x");
+        });
+    }
+    let (authors, ada) = (Authors::new(device.state.g_set("by").unwrap()), Value::from("ada"));
+    assert_eq!(authors.passages(device.state.text("body").unwrap()), [(None, 2), (Some(&ada), 1), (None, 2)]);
+    assert_eq!(authors.among(device.state.seen()), [&ada]);
+}

@@ -170,6 +170,21 @@ test("versions and passages name their authors", async () => {
   assert.deepEqual(authorsOf(body).map(Object.values), [[0, 2, "ada"], [2, 3, "bob"], [3, 11, undefined]]);
 });
 
+test("until signIn, the edits of an opening count for nobody", async () => {
+  const store = memoryStore();
+  const visits = [["ada", "a"], [undefined, "?"], [undefined, "?"], ["ada", "a"]];
+  const ids = new Set();
+  for (const [user, letter] of visits) {
+    await using doc = await openDoc({ ...options, store });
+    if (user) signIn(doc, user);
+    doc.root.body.assign(doc.root.body.toString() + letter);
+    ids.add(doc.replicaId);
+  }
+  await using doc = await openDoc({ ...options, store });
+  assert.equal(ids.size, 1);
+  assert.deepEqual(authorsOf(doc.root.body).map(Object.values), [[0, 1, "ada"], [1, 3, undefined], [3, 4, "ada"]]);
+});
+
 test("rich text in a tree is restored with its marks, blocks, tables and authors, also by two at once", async () => {
   const [doc, other] = [0, 1].map(() => createDoc({ schema: { pages: t.tree(t.richText()) }, documentId: "d" }));
   const all = await Promise.all([doc, other].map((each) => openVersions(each, { store: memoryStore() })));

@@ -19,6 +19,8 @@ interface Surroundings {
   isClosed(): boolean;
   /** The number of a link to a server. */
   server(): number | undefined;
+  /** Called when the open document has taken an id under which others may have written. */
+  tookOver(): void;
 }
 
 export class WriterIdentity {
@@ -67,7 +69,10 @@ export class WriterIdentity {
     this.#earlier = undefined;
     if (this.kind !== "stored") return;
     const id = this.#isUnused ? earlier.confirmed : undefined;
-    if (id) this.#adoptStoredId(unhex(id));
+    if (id) {
+      this.#adoptStoredId(unhex(id));
+      this.#document.tookOver();
+    }
     attempt(() => this.#kept?.confirm?.(this.#machine.replica));
     this.#machine.wake();
   }
@@ -86,6 +91,7 @@ export class WriterIdentity {
       this.#machine.adopt(id, next);
       this.#machine.wake();
       [this.kind, this.made] = ["home", next - 1];
+      this.#document.tookOver();
       page.addEventListener?.("pagehide", this.giveBack);
       page.addEventListener?.("pageshow", this.#replaceReturned);
     }

@@ -94,6 +94,7 @@ export class DocRuntime implements Outputs {
     this.identity = new WriterIdentity(machine, kept, notices, {
       isClosed: () => this.core.closed,
       server: () => this.links?.server,
+      tookOver: () => this.core.disownWriter(),
     });
 
     const core = (this.core = new Core(
@@ -103,6 +104,8 @@ export class DocRuntime implements Outputs {
       (at, value) => notices.tell({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
       (at, found) => notices.tell({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     ));
+
+    if (kept) core.disownWriter();
 
     const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
     this.conflicts = new Conflicts(core);

@@ -1,25 +1,20 @@
 import { CrdtError } from "../base/errors.js";
-import { encodeValue, readValue } from "../base/values.js";
+import { readValue } from "../base/values.js";
 import type { Doc } from "../document/doc.js";
 import type { RichTextField } from "../fields/rich/field.js";
 import type { Schema } from "../fields/schema.js";
 import type { TextField } from "../fields/text.js";
-import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /**
- * Attributes this replica's edits to a user from now on. Call it in every client, each time you open the document. Replica ids are
- * reused, so without it an edit is attributed to the user who had the id before.
+ * Attributes this replica's edits to a user from now on. Call it in every client, each time you open the document. Until
+ * then, edits count for nobody.
  *
  * The next edit writes the name into the document permanently, so pass the id of an account. The name is not verified.
  */
 export function signIn<S extends Schema>(doc: Doc<S>, user: string): void {
   if (typeof user !== "string" || user === "" || user.length > 1_024) throw new CrdtError("BAD_VALUE", "a user is a string of 1 to 1,024 characters");
-  const [{ core }, name] = [doc.inside, encodeValue(user).slice()];
-  core.signed = undefined;
-  core.beforeWrite = () => {
-    if (core.signed !== core.writer) ok(seam.sign_in(core.doc, name));
-    core.signed = core.writer;
-  };
+  doc.inside.core.signIn(user);
 }
 
 /** A part of a text, in UTF-16 code units. */

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
+import { authorsOf, signIn } from "crdt-wasm/versions";
 import * as fc from "fast-check";
 
 import { SEED } from "../chance.mjs";
@@ -260,4 +261,20 @@ test("the bytes of a version have a checksum only for a client that asks for one
   const { doc } = relay.client("other", { n: t.counter() });
   doc.merge(checked);
   assert.equal(doc.snapshot().n, 1);
+});
+
+test("an edit under a lent id does not count for the user who had it before", async (context) => {
+  const relay = await startApi(context);
+  const visits = [];
+  for (const user of ["ada", undefined]) {
+    const { doc } = relay.client("d", { body: t.text() });
+    if (user) signIn(doc, user);
+    await until(() => doc.status.snapshot().identity === "home");
+    doc.root.body.insert(doc.root.body.length, "x");
+    await doc.whenSynced();
+    visits.push({ id: doc.replicaId, authors: authorsOf(doc.root.body).map(({ author }) => author) });
+    doc.dispose();
+    await relay.get("d");
+  }
+  assert.deepEqual(visits[1], { id: visits[0].id, authors: ["ada", undefined] });
 });
