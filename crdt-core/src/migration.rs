@@ -44,6 +44,7 @@
 //! record.rs     reads and writes records and dismissals
 //! edits.rs      finds the edits of users in a result, and the entries to sweep
 //! reports.rs    reports the conflicts of a replaced result
+//! replaced.rs   finds the old fields that copies and plain reads leave out
 //! fields.rs     tells old fields from new ones, and finds those that a version lacks
 //! ```
 
@@ -51,11 +52,13 @@ mod edits;
 mod fields;
 mod migrator;
 mod record;
+mod replaced;
 mod reports;
 mod results;
 
 pub(crate) use fields::LackedFields;
 pub use migrator::{Migrator, Missed, Need, OldFieldsCache};
+pub(crate) use replaced::replaced_dots;
 
 use alloc::vec::Vec;
 

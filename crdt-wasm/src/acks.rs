@@ -85,15 +85,30 @@ impl Acks {
     /// Refreshes each writer's last counter from the replica's state, and its confirmed counter from the edits that
     /// active peers are known to have.
     pub(crate) fn update(&mut self, replica: &Replica<Document>) {
-        for writer in &mut self.0 {
-            writer.last = replica.state().seen().last(writer.id);
-            if writer.acked < writer.last {
+        let seen = replica.state().seen();
+        for at in 0..self.0.len() {
+            let Writer { id, acked, .. } = self.0[at];
+            let last = seen.last(id);
+            self.0[at].last = last;
+            if acked < last {
                 let mut all_its_dots = DotSet::new();
-                all_its_dots.insert_run(writer.id, 1, COUNTER_MAX);
+                all_its_dots.insert_run(id, 1, COUNTER_MAX);
+
+                // A copy has never seen the hidden edits of its writers, so no peer will fill those gaps.
+                let mut gaps = DotSet::new();
+                if self.has(import_mark(id)) {
+                    gaps.insert_run(id, 1, last);
+                    gaps.subtract(seen);
+                }
+
                 // Ask which of these dots each active replica has on disk. The writer may be active itself, but its own
                 // copy confirms nothing.
-                let others = replica.active_among(&all_its_dots).filter(|(peer, _)| *peer != writer.id);
-                writer.acked = others.map(|(_, has)| without_gap(&has, writer.id)).fold(writer.acked, u64::max);
+                let others = replica.active_among(&all_its_dots).filter(|(peer, _)| *peer != id);
+                let confirmed = others.map(|(_, mut has)| {
+                    has.union_with(&gaps);
+                    without_gap(&has, id)
+                });
+                self.0[at].acked = confirmed.fold(acked, u64::max);
             }
         }
         // `readable` is `Some` if all linked servers let this replica only read. It then cannot send the edits of its

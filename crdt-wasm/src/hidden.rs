@@ -4,7 +4,7 @@
 //! *edit*, which can write that data again. The *watch* reports new conflicts as events.
 
 use crdt_sync::crdt_core::plain::{Shape, Type};
-use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Value};
+use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Migration, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::convert::{In, Out};
@@ -113,6 +113,34 @@ pub fn encode_shown(doc: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| Ok(doc.replica.state().without_hidden(&doc.shape).encode_checked()))
             .map(|state| out.raw(&state))
+    })
+}
+
+/// The state without the hidden data of other writers, for a fork that may be merged back.
+#[wasm_bindgen]
+pub fn encode_fork(doc: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            out.raw(&doc.replica.state().shown_part(&doc.shape, Some(doc.replica.id())).encode_checked());
+            Ok(())
+        })
+    })
+}
+
+/// A version of this document without its hidden data. It can still be restored.
+#[wasm_bindgen]
+pub fn shown_version(doc: u32, version: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let version = doc.decode(version)?;
+
+            // A version from before a migration needs its old fields, to which the schema may give other types.
+            let is_migrated = Migration::fields_lacked(&version, doc.replica.state(), &doc.shape, &[]).is_empty();
+            let untyped = Shape::new(Type::Any);
+            let shape = if is_migrated { &*doc.shape } else { &untyped };
+            out.raw(&version.shown_part(shape, None).encode_checked());
+            Ok(())
+        })
     })
 }
 

@@ -26,7 +26,7 @@ use super::edits::{LeftoverSearch, Leftovers, count_edits, hidden_in_removed_res
 use super::fields::{add_dots_in_shape, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
 use super::record::Record;
 use super::results::{Candidate, Results};
-use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of};
+use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of, replaced};
 use crate::data::shape::{ANY, Shape};
 use crate::{Causal, Change, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
 
@@ -61,6 +61,8 @@ pub struct Migrator {
     migration: Migration,
     /// The old fields, if the caller has named them.
     old: Option<Shape>,
+    /// The [note](super::replaced) of the old fields that the application has dropped.
+    note: Option<Vec<u8>>,
     time_ms: u64,
     role: Role,
     /// The dots that were given to [`after`](Self::after).
@@ -135,7 +137,7 @@ impl Migrator {
     /// Makes one for a replica that may write. All data outside the new fields counts as old.
     #[must_use]
     pub fn new(migration: Migration) -> Self {
-        Self { migration, old: None, time_ms: u64::MAX, role: Role::Writer, earlier: DotSet::new() }
+        Self { migration, old: None, note: None, time_ms: u64::MAX, role: Role::Writer, earlier: DotSet::new() }
     }
 
     /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
@@ -149,10 +151,12 @@ impl Migrator {
     }
 
     /// Names the fields that the application still shows. No result can miss their edits, so they no longer count as old, unless
-    /// all old fields are among them. Call it after [`reading`](Self::reading).
+    /// all old fields are among them. The other old fields are recorded as replaced, so that a relay's read without a schema
+    /// leaves them out. Call it after [`reading`](Self::reading).
     #[must_use]
     pub fn keeping(self, shown: &Shape) -> Self {
-        Self { old: self.old.map(|old| without_fields_of(old, shown)), ..self }
+        let note = self.old.as_ref().and_then(|old| replaced::note(old, shown));
+        Self { old: self.old.map(|old| without_fields_of(old, shown)), note, ..self }
     }
 
     /// Sets the time, in milliseconds since 1970. Of two results that are otherwise equally good, the earlier one stays.
@@ -247,8 +251,11 @@ impl Migrator {
     #[must_use]
     pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
         let Some(MissedDots { result, edits: history }) = self.missed_dots(state) else { return Causal::new() };
-        Record { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }
-            .to_state(self.migration, Part::Dismissal)
+        Record { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }.to_state(
+            self.migration,
+            Part::Dismissal,
+            None,
+        )
     }
 
     /// Returns the state as it looks with each result that [`run`](Self::run) would remove, and no other one. That shows what users
@@ -573,6 +580,7 @@ impl Migrator {
         insert_dots_of(result, &content.seen, &mut dots);
         let fields = fields_of(&content.held, &dots);
         let sizes: Vec<_> = fields.iter().map(|field| in_field(&content.held, &dots, *field).len()).collect();
-        Record { result, time_ms: self.time_ms, fields, sizes, history }.to_state(self.migration, Part::Record)
+        let record = Record { result, time_ms: self.time_ms, fields, sizes, history };
+        record.to_state(self.migration, Part::Record, self.note.as_deref())
     }
 }

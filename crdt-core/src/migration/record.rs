@@ -50,18 +50,14 @@ impl Record {
     pub(super) fn all<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<(ReplicaId, Self)> {
         let read = |writer| {
             Migration::of_writer(writer).filter(|(_, part)| matches!(part, Part::Record | Part::Dismissal))?;
-
-            // The path of a set's entry ends with its element. That finds the bytes whatever type `S` is.
-            let mut path = Path::new();
-            S::default().observe(&held.entry(Dot::known(writer, 1))?, &mut path);
-            let Some(Step::Element(Value::Bytes(bytes))) = path.last() else { return None };
-            Some((writer, Self::decode(bytes)?))
+            Some((writer, Self::decode(&element_of(held, Dot::known(writer, 1))?)?))
         };
         dots.rows().filter_map(|(writer, _)| read(writer)).collect()
     }
 
     /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
-    pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part) -> Causal<S> {
+    /// The [`note`](super::replaced) of the dropped fields follows the record, and has no part in its id.
+    pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part, note: Option<&[u8]>) -> Causal<S> {
         let bytes = self.encode();
         // Equal records get equal ids, so they merge into one. The id of a record also has the number of edits seen,
         // and the end of the id of its result; `edits_seen` reads both.
@@ -79,6 +75,9 @@ impl Record {
         let mut document = Causal::<Document>::new();
         document.edit_root(&mut Writer::new(writer), &mut |root| {
             root.g_set(Migration::FIELD).insert(Value::Bytes(bytes.clone()));
+            if let Some(note) = note {
+                root.g_set(Migration::FIELD).insert(Value::Bytes(note.to_vec()));
+            }
         });
         let mut state = Causal::<S>::decode(&document.encode()).unwrap_or_default();
         state.seen.insert(Dot::known(writer, 1));
@@ -135,12 +134,21 @@ impl Record {
     }
 }
 
+/// Returns the bytes that a dot has added to a set.
+pub(super) fn element_of<S: DotStore>(held: &Indexed<S>, dot: Dot) -> Option<Vec<u8>> {
+    // The path of a set's entry ends with its element. That finds the bytes whatever type `S` is.
+    let mut path = Path::new();
+    S::default().observe(&held.entry(dot)?, &mut path);
+    let Some(Step::Element(Value::Bytes(bytes))) = path.pop() else { return None };
+    Some(bytes)
+}
+
 /// Writes numbers in 8 bytes each, little-endian.
-fn bytes_of(numbers: &[u64]) -> Vec<u8> {
+pub(super) fn bytes_of(numbers: &[u64]) -> Vec<u8> {
     numbers.iter().through(|number| number.to_le_bytes()).collect()
 }
 
 /// Reads numbers of 8 bytes each, little-endian. Ignores a shorter rest.
-fn numbers_of(bytes: &[u8]) -> Vec<u64> {
+pub(super) fn numbers_of(bytes: &[u8]) -> Vec<u64> {
     bytes.as_chunks().0.iter().map(|number| u64::from_le_bytes(*number)).collect()
 }

@@ -30,7 +30,7 @@ impl<S: DotStore> Archive<S> {
     /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
     pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
         let shape = S::plain_shape();
-        let shown = state.visible_copy(&shape, PackedArrays::Keep);
+        let shown = state.visible_copy(&shape, PackedArrays::Keep, &DotSet::new());
         let mut count = 0;
         let present = Present::of(&shown);
         for pool in &mut self.pools {

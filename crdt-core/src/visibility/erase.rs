@@ -21,6 +21,7 @@ use alloc::vec::Vec;
 use super::{Located, Verdict};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
+use crate::migration::replaced_dots;
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
@@ -174,22 +175,52 @@ impl<S: DotStore> Causal<S> {
         hidden.iter().any(|(item, _)| self.seen.contains(*item))
     }
 
-    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes, and without the replaced numbers of packed
-    /// arrays. It writes those arrays anew, so take a clone for a fork that you will merge back.
+    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes, without the fields that migrations have
+    /// replaced, and without the replaced numbers of packed arrays. It writes those arrays anew, so take a
+    /// [`shown_part`](Self::shown_part) for a fork that you will merge back.
     #[must_use]
     pub fn without_hidden(&self, shape: &Shape) -> Self {
-        self.visible_copy(shape, PackedArrays::Rewrite)
+        self.visible_copy(shape, PackedArrays::Rewrite, &replaced_dots(&self.held, shape))
     }
 
-    /// Copies this state without the entries that no reader with this shape sees.
-    pub(crate) fn visible_copy(&self, shape: &Shape, packed_arrays: PackedArrays) -> Self {
+    /// Makes a copy that has never seen the hidden entries and replaced fields. Unlike [`without_hidden`](Self::without_hidden), it
+    /// has no edit of its own, so it can be restored, and merging it back erases nothing. Packed arrays keep their replaced numbers.
+    ///
+    /// All entries of `writer` stay. Pass that of a fork, so that its deletions still win.
+    #[must_use]
+    pub fn shown_part(&self, shape: &Shape, writer: Option<ReplicaId>) -> Self {
+        let hidden = HiddenEntries::find(&self.held, shape, &|_| true);
+        let mut unseen = replaced_dots(&self.held, shape);
+        unseen.union_with(&hidden.of_other_types);
+        unseen.union_with(&hidden.red);
+        for (_, dots) in hidden.removable {
+            if Some(dots.first().replica()) != writer {
+                unseen.insert_dots(dots);
+            }
+        }
+        self.without_dots(&unseen)
+    }
+
+    /// Copies this state as if it had never seen these dots.
+    fn without_dots(&self, unseen: &DotSet) -> Self {
+        let seen = self.seen.difference(unseen);
+        let mut copy = Self::with_seed(self.hash_seed());
+        copy.merge(Delta { own: seen.clone(), ..self.restrict(&seen) });
+        copy
+    }
+
+    /// Copies this state without the entries that no reader with this shape sees, and without those of `left_out`.
+    pub(crate) fn visible_copy(&self, shape: &Shape, packed_arrays: PackedArrays, left_out: &DotSet) -> Self {
         let mut hidden = HiddenEntries::find(&self.held, shape, &|_| true);
 
         // The copy has not even seen red entries and those of other types. So merging it back takes nothing from
         // programs with another schema.
-        let seen = self.seen.difference(&hidden.of_other_types).difference(&hidden.red);
-        let mut copy = Self::with_seed(self.hash_seed());
-        copy.merge(Delta { own: seen.clone(), ..self.restrict(&seen) });
+        let mut unseen = left_out.clone();
+        unseen.union_with(&hidden.of_other_types);
+        unseen.union_with(&hidden.red);
+        let mut copy = self.without_dots(&unseen);
+        hidden.removable.retain(|(_, dots)| !left_out.contains(dots.first()));
+        hidden.packed_arrays.retain(|(dots, _)| !left_out.contains(dots.first()));
 
         // A packed array is rewritten by writing its cleaned entry, and removing the old one.
         let rewritten = match packed_arrays {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 
-import { copyOf, createDoc, createSeed, openDoc, t } from "crdt-wasm";
+import { copyOf, createDoc, createSeed, migrate, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { openVersions, signIn } from "crdt-wasm/versions";
 
@@ -166,10 +166,16 @@ test("after erase, and in a copy, no bytes have what the document does not show"
     const found = (bytes) => secrets.filter((secret) => Buffer.from(bytes).includes(secret));
     const copy = await copyOf(here);
     assert.deepEqual([found(copy), read(open(schema, copy))], [[], data]);
-    const [last, { kept }] = [await versions.save("last"), await versions.erase(here)];
+    const last = await versions.save("last");
+    const view = docs[docs.push(await versions.view(last.id)) - 1];
+    for (const bytes of [await copyOf(view), await versions.encode(last.id)]) {
+      assert.deepEqual([found(bytes), read(open(schema, bytes)), here.merge(bytes).grew], [[], data, false]);
+    }
+    assert.deepEqual(await versions.encode(last.id, { hidden: true }), await copyOf(here, { hidden: true }));
+    const { kept } = await versions.erase(here);
     assert.ok(kept.length === 0 || JSON.stringify(shape).includes("wholeJson"));
     assert.deepEqual(read(open(schema, await versions.encode(last.id))), data);
-    const all = [here.encode(), ...(await versions.list()).map(({ id }) => versions.encode(id))];
+    const all = [here.encode(), ...(await versions.list()).map(({ id }) => versions.encode(id, { hidden: true }))];
     there.merge(await here.encode());
     assert.deepEqual([(await Promise.all([...all, there.encode()])).flatMap(found), read(here), read(there)], [[], data, data]);
     await here.dispose();
@@ -230,6 +236,45 @@ test("a fork's deletion wins when its copy is merged back", async () => {
   assert.deepEqual([doc.snapshot().x, Buffer.from(await copyOf(fork, { hidden: false })).includes("secret")], [[], false]);
   fork.dispose();
 });
+
+test("the bytes of a version with hidden data can be restored", async () => {
+  const [doc, other] = [0, 1].map(() => open({ x: t.lwwRegister() }));
+  doc.root.x.set("one");
+  other.root.x.set("two");
+  meet(doc, other);
+  const [versions, data] = [await openVersions(doc, { store: memoryStore() }), doc.snapshot()];
+  const bytes = await versions.encode((await versions.save()).id);
+  doc.root.x.set("later");
+  await versions.restore(bytes);
+  assert.deepEqual(doc.snapshot(), data);
+});
+
+for (const name of ["note", "body"]) {
+  test(`no copy has what was deleted after a migration from note to ${name}`, async () => {
+    const [from, schema] = [{ note: t.lwwRegister() }, { [name]: t.text() }];
+    const migration = { name: "as text", from, to: ({ note }) => ({ [name]: note ?? "" }) };
+    const old = open({ ...from, other: t.text() });
+    old.assign({ note: "PIN: secret", other: "stays" });
+    const doc = open(schema, old.encode());
+    const versions = await openVersions(doc, { store: memoryStore() });
+    const before = await versions.save();
+    migrate(doc, migration);
+    doc.root[name].update("PIN:");
+    old.root.note.set("PIN: secret, again");
+    doc.merge(old.encode());
+    const after = await versions.save();
+
+    using view = await versions.view(after.id);
+    for (const bytes of [await copyOf(doc), await copyOf(view), await versions.encode(after.id)]) {
+      const copy = open({ ...schema, other: t.text() }, bytes);
+      migrate(copy, migration);
+      assert.deepEqual([Buffer.from(bytes).includes("secret"), copy.snapshot()], [false, { [name]: "PIN:", other: "stays" }]);
+    }
+    assert.equal(open(from, await copyOf(doc, { hidden: true })).snapshot().note, "PIN: secret, again");
+    await versions.restore(await versions.encode(before.id));
+    assert.equal(doc.snapshot()[name], "PIN: secret");
+  });
+}
 
 test("a user's object joins a seed's in json, and replaces it in wholeJson", () => {
   const schema = { joined: t.json(), whole: t.wholeJson() };

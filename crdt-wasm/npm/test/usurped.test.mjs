@@ -366,7 +366,7 @@ for (const letters of [2, 50]) {
     todo.at(0).title.clear();
     if (letters === 2) await assert.rejects(versions.erase(todo), { code: "OUT_OF_RANGE", message: /force/ });
     await versions.erase(todo, { force: true });
-    const left = Buffer.from(await versions.encode(id));
+    const left = Buffer.from(await versions.encode(id, { hidden: true }));
     assert.deepEqual([left.includes("hunter2"), left.includes("old ")], [false, true]);
   });
 }

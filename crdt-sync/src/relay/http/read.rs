@@ -4,10 +4,16 @@ use crdt_core::plain::{Shape, Stored, Type, View};
 use crdt_core::{Document, Migration};
 use serde_json::Value as Json;
 
-/// Converts a document to JSON by `schema`. Without one, the stored kinds decide. The fields that the library keeps for
-/// voters and migrations are left out.
+/// Converts a document to JSON by `schema`. Without one, the stored kinds decide, and fields that a migration has
+/// replaced are left out. So are always the fields that the library keeps for voters and migrations.
 pub(super) fn document(document: &Document, schema: Option<&Shape>) -> Json {
-    let mut json = shown(View::new(schema.unwrap_or(&Shape::new(Type::Any)), Stored::Record(document)));
+    let mut json = match schema {
+        Some(schema) => shown(View::new(schema, Stored::Record(document))),
+        None => {
+            let present = Migration::without_replaced_fields(document);
+            shown(View::new(&Shape::new(Type::Any), Stored::Record(&present)))
+        }
+    };
     if let Json::Object(fields) = &mut json {
         fields.remove(Document::VOTERS);
         fields.remove(Migration::FIELD);

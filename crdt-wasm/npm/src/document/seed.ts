@@ -101,8 +101,8 @@ export const forks = new WeakSet<object>();
 
 /**
  * Copies a document into bytes, to use as `initial` for a document with another `documentId`. Items keep their ids, and fields outside
- * the schema are copied, too. Hidden data is left out, as `erase` would remove it. With `hidden`, the copy is exact. That is the
- * default for a view of a version, which is a fork.
+ * the schema are copied, too. Hidden data is left out, as `erase` would remove it, and so are the fields that a migration has
+ * replaced. With `hidden`, the copy is exact. By default, the copy of a view keeps the view's own deletions, and can be merged back.
  *
  * ```ts
  * const copy = await openDoc({ schema, store, documentId: newDocumentId(), initial: await copyOf(doc) });
@@ -110,8 +110,9 @@ export const forks = new WeakSet<object>();
  */
 export async function copyOf<S extends Schema>(doc: Doc<S>, options?: { hidden?: boolean } | number): Promise<Bytes> {
   // `docs.map(copyOf)` passes an index.
-  if (!((options as { hidden?: boolean } | undefined)?.hidden ?? forks.has(doc))) return doc.inside.deltas.takeStored("copyOf", seam.encode_shown);
-  return doc.inside.deltas.takeStored("copyOf", seam.encode_exact);
+  const hidden = (options as { hidden?: boolean } | undefined)?.hidden;
+  const shown = hidden === undefined && forks.has(doc) ? seam.encode_fork : seam.encode_shown;
+  return doc.inside.deltas.takeStored("copyOf", hidden ? seam.encode_exact : shown);
 }
 
 /** @internal The canonical bytes of a state, without the name of its document and the checksum. @throws `BAD_BYTES` for damage. */

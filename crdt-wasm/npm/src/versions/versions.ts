@@ -8,7 +8,7 @@ import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
 import type { Schema } from "../fields/schema.js";
-import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { answerOf, bytesOf, ok, seam } from "../ffi/wasm.js";
 import { migrated } from "./migrated.js";
 import { restoreEntries, restoreValues } from "./restore.js";
 
@@ -72,9 +72,13 @@ export class Versions<S extends Schema> {
     return this.#archive.list();
   }
 
-  /** The bytes of a version: to send to somebody, or as `initial` for a stored fork. @throws `OUT_OF_RANGE` if there is no such version. */
-  async encode(id: number): Promise<Bytes> {
-    return this.#archive.encode(checked(id));
+  /**
+   * The bytes of a version: to send to somebody, or as `initial` for a stored fork. Hidden data is left out, unless you pass `hidden`.
+   * @throws `OUT_OF_RANGE` if there is no such version.
+   */
+  async encode(id: number, { hidden = false }: { hidden?: boolean } = {}): Promise<Bytes> {
+    const version = await this.#archive.encode(checked(id));
+    return hidden ? version : bytesOf(seam.shown_version(this.#doc.inside.core.doc, version)).slice();
   }
 
   /**
@@ -162,7 +166,7 @@ export class Versions<S extends Schema> {
   }
 
   async #stateOf(version: number | Uint8Array, isRestore = false): Promise<Uint8Array> {
-    return migrated(this.#doc, isBytes(version) ? withoutName(version) : await this.encode(version as number), isRestore);
+    return migrated(this.#doc, isBytes(version) ? withoutName(version) : await this.encode(version as number, { hidden: true }), isRestore);
   }
 }
 

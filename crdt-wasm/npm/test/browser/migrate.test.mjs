@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { migrate, t } from "crdt-wasm";
+import { copyOf, createDoc, migrate, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
+import { openVersions } from "crdt-wasm/versions";
 
-import { until } from "../wait.mjs";
+import { sleep, until } from "../wait.mjs";
 import { API, startApi } from "./http.mjs";
 import { startRelay } from "./relay.mjs";
 
@@ -68,4 +69,43 @@ test("over HTTP, a version from before a migration neither empties the new field
   assert.deepEqual((await relay.get("plan")).data.tasks, ["milk"]);
   const [view, diff] = [await ask("GET", `/${id}`), await ask("GET", `/${id}/diff`)];
   assert.deepEqual([view.data, view.skipped, diff.changes, diff.skipped], [{ todos: ["milk"] }, [["tasks"]], [], [["tasks"]]]);
+});
+
+test("a read without a schema leaves out the fields that a migration has replaced, and no others", async (context) => {
+  const relay = await startApi(context);
+  const from = { title: t.lwwRegister(), about: t.struct({ note: t.lwwRegister() }), size: t.lwwRegister() };
+  using old = createDoc({ schema: from });
+  old.assign({ title: "Plan, secret", about: { note: "secret" }, size: 2 });
+  const { doc } = relay.client("plan", { title: t.text(), body: t.text(), size: from.size });
+  doc.merge(await copyOf(old));
+  migrate(doc, { name: "texts", from, to: ({ title, about }) => ({ title, body: about.note }) });
+  doc.assign({ title: "Plan", body: "" });
+  await until(async () => (await relay.get("plan")).data?.title === "Plan");
+  assert.deepEqual((await relay.get("plan")).data, { title: "Plan", size: 2 });
+  const { data } = await relay.get("plan", { query: { schema: JSON.stringify({ title: "lwwRegister" }) } });
+  assert.deepEqual(data, { title: "Plan, secret" });
+});
+
+test("a copy that has never seen the hidden edits syncs as any document does", async (context) => {
+  const relay = await startApi(context);
+  const schema = { title: t.lwwRegister(), body: t.text() };
+  using loser = createDoc({ schema, documentId: "d" });
+  using winner = createDoc({ schema, documentId: "d" });
+  loser.root.body.insert(0, "a");
+  loser.root.title.set("secret");
+  loser.root.body.insert(1, "b");
+  await sleep(5);
+  winner.root.title.set("Plan");
+  winner.merge(loser.encode());
+  const versions = await openVersions(winner, { store: memoryStore() });
+  const initial = await versions.encode((await versions.save()).id);
+
+  await using documents = await openDocuments({ store: memoryStore(), server: webSocket(relay.url) });
+  const { doc } = await documents.open({ schema, documentId: "copy", initial });
+  assert.equal(doc.inspect().seen[loser.replicaId].length, 2, "its dots have a gap");
+  doc.root.body.insert(2, "c");
+  await documents.whenSynced({ within: 10_000 });
+  const { doc: reader } = relay.client("copy", schema);
+  await reader.whenSynced();
+  assert.deepEqual([reader.snapshot(), documents.status.snapshot().unsent], [{ title: "Plan", body: "abc" }, []]);
 });
