@@ -121,7 +121,7 @@ pub struct RelayConfig {
     /// Whether this relay's store is the only voter of the documents without `voters`. By default it is, unless somebody else
     /// has decided commits in the document. `true` takes those over, too.
     pub vote_alone: Option<bool>,
-    /// Whether this relay copies all documents of its peers in the background. A voter always does. Default: if there are `voters`.
+    /// Whether this relay copies all documents of its peers in the background. A voter always does. Default: true.
     pub copy_documents: Option<bool>,
     /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
     /// Default: none.

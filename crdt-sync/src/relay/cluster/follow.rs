@@ -139,8 +139,7 @@ impl Cluster {
             state.voters =
                 self.electorate.lists().flat_map(|voters| voters.ids()).map(|id| number(id.to_bytes())).collect();
 
-            // A voter copies all documents. Any other relay does so by default if the cluster has voters.
-            state.copies = state.is_voter() || copies.unwrap_or(!state.voters.is_empty());
+            state.copies = state.is_voter() || copies.unwrap_or(true);
             for document in doubted.into_iter().filter(|document| self.electorate.may_vote_on(*document)) {
                 state.tasks.entry(document).or_default().needs_vote = true;
             }

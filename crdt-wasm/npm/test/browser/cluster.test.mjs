@@ -156,10 +156,10 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   assert.equal(await drawn(client(heir, "kept")), 2);
 });
 
-test("without voters, a relay copies other documents only if it is told to", async () => {
+test("without voters, a relay copies other documents unless it is told not to", async () => {
   const all = await Promise.all([1, 2, 3].map(() => operated()));
   const [hub, edge, spare] = all;
-  for (const relay of all) relay.set(`${relay === spare ? "copy_documents = true\n" : ""}${peersOf(all)}`);
+  for (const relay of all) relay.set(`${relay === edge ? "copy_documents = false\n" : ""}${peersOf(all)}`);
   await hub.start();
   const doc = client(hub, "closed");
   await doc.edit(() => doc.root.notes.add("a")).acked(1, LONG).then(leave);

@@ -248,7 +248,7 @@ test("a deletion beside a long read succeeds only once the text has left the fil
 });
 
 test("a peer finishes a deletion that a long read has held up", WITH_READER, async (context) => {
-  const relays = await Promise.all([0, 1].map(() => makeApi(context, `copy_documents = true\n${API}`, EMBEDDED)));
+  const relays = await Promise.all([0, 1].map(() => makeApi(context, API, EMBEDDED)));
   for (const relay of relays) relay.configure(peersOf(relays));
   await Promise.all(relays.map((relay) => relay.start()));
   const [relay, peer] = relays;
