@@ -272,6 +272,7 @@ impl Relay {
             let receiver = relay.webhook.subscribe();
             let _reporting =
                 Service::spawn(webhook::deliver(repository, warnings, receiver, relay.closing.subscribe()));
+            let _sending = Service::spawn(aside::task(Arc::clone(&relay.cluster).send_unsent()));
             let _monitoring = Service::spawn(Arc::clone(&relay.cluster).monitor_reachability());
             let _sampling = Service::spawn(Arc::clone(&relay.listener.api).take_samples());
             Arc::clone(&relay.listener).accept(listener).await;

@@ -64,6 +64,9 @@ pub(crate) trait Replication: Send + Sync {
 
     /// The store has more of a document that is closed now, or has lost it.
     fn changed(&self, document: ScopeId);
+
+    /// The engine has all edits of a document that has just closed. Nobody may open it before this ends.
+    fn sent(&self, document: ScopeId) -> BoxFuture<'_, ()>;
 }
 
 pub(crate) type Start<'a> = Box<dyn FnOnce(Config) -> Result<RelayNode, NodeError> + 'a>;

@@ -99,13 +99,20 @@ pub(crate) trait Catalog {
     fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>>;
 }
 
-/// At most one mark for each document, which is written with its entries: a relay's webhook, or a device's unsent edits.
+/// Marks that are written with a document's entries, and say that somebody has yet to hear of them. What is *due* is a relay's
+/// webhook, or a device's edits. What is *unsent* is for a relay's engine.
 pub(crate) trait Outbox {
     /// The webhooks that this relay has to deliver, in the order of their documents.
     fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>>;
 
     /// Forgets the webhook of a document, unless another one has replaced it.
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>);
+
+    /// The stored documents that are [marked as unsent](WriteMetadata::is_unsent).
+    fn unsent(&self) -> Stored<Vec<ScopeId>>;
+
+    /// Removes that mark from a document, if it has one.
+    fn sent(&self, document: ScopeId, done: Done<()>);
 }
 
 /// One database with all three. Their changes share its order and its flushes.
@@ -129,6 +136,8 @@ pub(crate) struct WriteMetadata {
     pub(crate) claims: Option<Vec<u8>>,
     /// The webhook that is due. A document has at most one.
     pub(crate) due: Option<Vec<u8>>,
+    /// Marks the document as one with edits that the relay's engine may lack.
+    pub(crate) is_unsent: bool,
 }
 
 pub(crate) struct Listed {

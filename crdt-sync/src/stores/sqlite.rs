@@ -16,6 +16,7 @@ mod origin;
 pub(crate) mod room;
 pub(crate) mod rows;
 pub(crate) mod tables;
+mod unsent;
 mod vacuum;
 mod versions;
 mod writer;
@@ -262,6 +263,17 @@ impl Outbox for Sqlite {
 
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
         self.change(document, Change::Delivered(due), done);
+    }
+
+    fn unsent(&self) -> Stored<Vec<ScopeId>> {
+        self.read_tables(|tables| tables.unsent())
+    }
+
+    fn sent(&self, document: ScopeId, done: Done<()>) {
+        match self.read_tables(|tables| tables.is_unsent(document)) {
+            Ok(true) => self.change(document, Change::Sent, done),
+            unmarked => done(unmarked.map(drop)),
+        }
     }
 }
 

@@ -1,6 +1,8 @@
 //! Nodes and relays that ride on a real `nats-server`. `cargo xtask engine nats` runs these tests.
 
 mod hosted;
+#[cfg(unix)]
+mod outages;
 mod requests;
 mod server;
 

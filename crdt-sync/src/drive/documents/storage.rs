@@ -121,7 +121,7 @@ impl MarkingStorage {
                 // The store keeps the name in the field `claims`, which is unrelated to a `Claim`.
                 let metadata = WriteMetadata {
                     claims: Some(serde_json::json!({ "name": claim.name }).to_string().into()),
-                    due: None,
+                    ..WriteMetadata::default()
                 };
                 wait(|done| {
                     storage = Some(DocumentStorage::create(sqlite.clone(), id, vec![Batch::default()], metadata, done))
@@ -144,7 +144,11 @@ impl MarkingStorage {
             sent.update(|sent| sent.is_marked |= marks);
             done(outcome);
         };
-        self.storage.commit(batches, WriteMetadata { claims: None, due: marks.then_some(MARK) }, Box::new(done));
+        self.storage.commit(
+            batches,
+            WriteMetadata { due: marks.then_some(MARK), ..WriteMetadata::default() },
+            Box::new(done),
+        );
     }
 
     /// Stores the conflicts that nobody has heard of yet, if they have changed. They are stored before the merges that

@@ -99,6 +99,11 @@ impl Engine {
         tokio::time::timeout(within, waiting).await.is_ok() || is_met(&riding.status())
     }
 
+    /// Returns true if any open document has met an outage of NATS.
+    pub(crate) fn is_down(&self) -> bool {
+        self.rides.read(|all| all.values().any(|riding| is_down(&riding.status())))
+    }
+
     /// Describes an outage of NATS, if any open document has met one.
     pub(crate) fn warning(&self) -> Option<String> {
         let down = self.rides.read(|all| all.values().map(|riding| riding.status()).find(is_down))?;
@@ -155,6 +160,10 @@ impl Engine {
     /// Lets each request go on, as there is no log to wait for.
     pub(crate) fn read_log(&self, _: ScopeId, _: LogNeed, _: Duration) -> std::future::Ready<bool> {
         std::future::ready(true)
+    }
+
+    pub(crate) fn is_down(&self) -> bool {
+        false
     }
 
     pub(crate) fn warning(&self) -> Option<String> {

@@ -12,6 +12,7 @@ use crate::relay::documents::charge::Charge;
 use crate::relay::documents::open::Who;
 use crate::relay::documents::{Outbox, RelayNode, Replication, Start};
 use crate::relay::storage::repository::Repository;
+use crate::relay::storage::wait;
 use crate::types::{NodeError, ScopeId};
 
 pub(super) struct Replicator {
@@ -46,5 +47,11 @@ impl Replication for Replicator {
 
     fn changed(&self, document: ScopeId) {
         self.peers.progress.note_change(document);
+    }
+
+    fn sent(&self, document: ScopeId) -> BoxFuture<'_, ()> {
+        let unmark = move |repository: &Repository| repository.ask(|backend| wait(|done| backend.sent(document, done)));
+        // A mark that stays only has the document opened once more.
+        Box::pin(async move { drop(self.repository.run(unmark).await) })
     }
 }

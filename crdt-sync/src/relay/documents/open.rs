@@ -51,7 +51,7 @@ type Opener = dyn Fn(ScopeId) -> Result<Option<Started>, NodeError> + Send + Syn
 /// A node, and its versions if its store can keep some.
 type Started = (RelayNode, Option<Arc<VersionHistory>>);
 
-/// How often a relay that stops looks whether the engine has all edits.
+/// How often to look whether the engine has all edits of a document.
 const UNSENT_POLL_EVERY: Duration = Duration::from_millis(50);
 
 /// The newest records of a document that stay in memory, where they take several times their bytes. The store has the others.
@@ -154,7 +154,7 @@ pub(crate) enum Who {
     /// Another relay that votes, as somebody is in the document there. Two relays would keep it open for each other, so it
     /// is kept open for none of them.
     Voter,
-    /// A relay that keeps its store complete. It brings its own links.
+    /// A relay that keeps its store, or the engine, complete. It brings its own links.
     Copier,
 }
 
@@ -277,7 +277,7 @@ impl Opened {
         }
         self.awake_while_left.get_or_insert_with(|| self.node.core.hold_awake());
         let left = *self.left.get_or_insert_with(Instant::now);
-        // Other relays would get unsent edits only when the next client opens the document here.
+        // One with unsent edits would only be opened again.
         left.elapsed() >= idle && !self.has_unsent() || self.statistics.known().is_empty
     }
 }
@@ -494,6 +494,11 @@ impl OpenDocuments {
         self.0.slots(|slots| slots.as_ref().map_or(0, BTreeMap::len))
     }
 
+    /// Returns true if another document can be opened without closing one.
+    pub(crate) fn has_room(&self) -> bool {
+        self.0.room.available_permits() > 0
+    }
+
     /// Returns true if a document is open, or is being opened or closed.
     pub(crate) fn has(&self, document: ScopeId) -> bool {
         self.0.slots(|slots| slots.as_ref().is_some_and(|slots| slots.contains_key(&document)))
@@ -604,11 +609,21 @@ impl OpenDocuments {
 
     /// Waits until all open documents have sent their edits to the engine. The relay calls this before it shuts down.
     pub(crate) async fn wait_until_sent(&self) {
-        for (_, slot) in self.0.all() {
-            while slot.0.lock().await.as_ref().is_some_and(|opened| opened.has_unsent()) {
-                tokio::time::sleep(UNSENT_POLL_EVERY).await;
-            }
+        for (document, _) in self.0.all() {
+            self.wait_until_one_is_sent(document).await;
         }
+    }
+
+    /// Waits until a document has sent its edits to the engine, or is closed.
+    pub(crate) async fn wait_until_one_is_sent(&self, document: ScopeId) {
+        let Some(slot) = self.0.slots(|slots| slots.as_ref()?.get(&document).cloned()) else { return };
+        while slot.0.lock().await.as_ref().is_some_and(|opened| opened.has_unsent()) {
+            tokio::time::sleep(UNSENT_POLL_EVERY).await;
+        }
+
+        // If it was closed meanwhile, this hold has kept its slot.
+        drop(slot);
+        self.0.forget_empty(document);
     }
 
     /// Closes all documents for good, as the relay shuts down. It closes every one even if some fail, and returns the
@@ -765,8 +780,12 @@ async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), Nod
         store_failed(opened.document, error);
     }
 
+    let is_stored = outcome.is_ok() && awake.is_some();
     if let Some(history) = &opened.history {
-        history.close(&opened.node, outcome.is_ok() && awake.is_some()).await;
+        history.close(&opened.node, is_stored).await;
+    }
+    if is_stored && opened.outbox.is_some() && !opened.has_unsent() {
+        opened.replication.sent(opened.document).await;
     }
 
     // Each edit adds dots (ids of writes), so another count than at the opening shows a change.

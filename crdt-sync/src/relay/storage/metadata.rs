@@ -1,4 +1,5 @@
-//! What the relay stores in the same write as a document's edits: its name, its webhook, and the idempotency keys of patches.
+//! What the relay stores in the same write as a document's edits: its name, its webhook, the mark for the engine, and the
+//! idempotency keys of patches.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ pub(crate) type Name = Box<dyn Fn() -> Option<String> + Send>;
 pub(crate) struct SharedMetadata {
     pub(crate) store_lag: Lag,
     pub(crate) has_webhook: AtomicBool,
+    has_engine: AtomicBool,
     keys: Watch<HashMap<ScopeId, Arc<Watch<IdempotencyKeys>>>>,
 }
 
@@ -33,6 +35,8 @@ pub(crate) struct Metadata {
     document: ScopeId,
     name: Name,
     frontier: DotSet,
+    /// The mark for the engine stays while the document is open, so only its first edit writes it.
+    needs_mark: bool,
     keys: Arc<Watch<IdempotencyKeys>>,
 }
 
@@ -41,10 +45,20 @@ impl SharedMetadata {
         self.has_webhook.store(config.webhook.is_some(), Ordering::SeqCst);
     }
 
+    /// Sets whether edits are marked for the engine. A reload does not change the engine.
+    pub(crate) fn set_engine(&self, has_engine: bool) {
+        self.has_engine.store(has_engine, Ordering::SeqCst);
+    }
+
+    pub(crate) fn has_engine(&self) -> bool {
+        self.has_engine.load(Ordering::SeqCst)
+    }
+
     pub(crate) fn open(self: &Arc<Self>, document: ScopeId, name: Name) -> Metadata {
         let keys = Arc::default();
         self.keys.update(|all| all.insert(document, Arc::clone(&keys)));
-        Metadata { all: Arc::clone(self), document, name, frontier: DotSet::new(), keys }
+        let needs_mark = self.has_engine();
+        Metadata { all: Arc::clone(self), document, name, frontier: DotSet::new(), needs_mark, keys }
     }
 
     pub(crate) fn keys(&self, document: ScopeId) -> Option<Arc<Watch<IdempotencyKeys>>> {
@@ -61,7 +75,7 @@ impl Metadata {
     }
 
     /// Adds the waiting idempotency keys to `batches`. Returns what else goes into that write: the name of a new
-    /// document, and the webhook if its data has changed.
+    /// document, the webhook if its data has changed, and the mark for the engine.
     pub(crate) fn write(&mut self, batches: &mut [Batch], is_new: bool) -> WriteMetadata {
         self.keys.update(|keys| batches.iter_mut().for_each(|batch| keys.write(batch)));
         if let Some(frontier) = batches.iter().rev().find_map(|batch| batch.frontier.as_ref()) {
@@ -70,7 +84,10 @@ impl Metadata {
         let name = &self.name;
         let has_changed = batches.iter().any(|batch| !batch.put.is_empty() || !batch.remove.is_empty());
         let is_due = has_changed && self.all.has_webhook.load(Ordering::SeqCst);
+        let is_unsent = self.needs_mark && batches.iter().any(|batch| !batch.received.is_empty());
+        self.needs_mark &= !is_unsent;
         WriteMetadata {
+            is_unsent,
             claims: is_new.then(name).flatten().map(|name| Claims::named(name).encode()),
             due: is_due.then(|| WebhookPayload::changed(self.document, name(), &self.frontier).encode()),
         }

@@ -131,7 +131,7 @@ impl Tenure {
             first: 0,
             entries,
             epoch: Some(0),
-            metadata: WriteMetadata { claims, due: None },
+            metadata: WriteMetadata { claims, ..WriteMetadata::default() },
         };
         wait(|done| self.backend.change(self.document, change, done))
     }
@@ -344,7 +344,10 @@ impl Catalog for Postgres {
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
         self.change(
             document,
-            Change { metadata: WriteMetadata { claims: Some(claims), due: None }, ..Change::default() },
+            Change {
+                metadata: WriteMetadata { claims: Some(claims), ..WriteMetadata::default() },
+                ..Change::default()
+            },
             done,
         );
     }
@@ -369,7 +372,11 @@ impl Catalog for Postgres {
     fn tombstone(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
         self.change(
             document,
-            Change { kind: Kind::Tombstone, metadata: WriteMetadata { claims: None, due }, ..Change::default() },
+            Change {
+                kind: Kind::Tombstone,
+                metadata: WriteMetadata { due, ..WriteMetadata::default() },
+                ..Change::default()
+            },
             done,
         );
     }
@@ -386,6 +393,15 @@ impl Outbox for Postgres {
 
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
         done(self.tables.delivered(document, due));
+    }
+
+    /// Relays that share a database have no engine.
+    fn unsent(&self) -> Stored<Vec<ScopeId>> {
+        Ok(Vec::new())
+    }
+
+    fn sent(&self, _: ScopeId, done: Done<()>) {
+        done(Ok(()));
     }
 }
 

@@ -47,6 +47,7 @@ pub(super) enum Change {
     #[cfg_attr(not(feature = "documents"), allow(dead_code))]
     Delete(Vec<ScopeId>),
     Delivered(Vec<u8>),
+    Sent,
 }
 
 pub(super) struct Job {
@@ -213,13 +214,16 @@ impl Writer {
     }
 
     /// Applies a job, and unless it is refused, stores its metadata in the same transaction: the document's name and
-    /// users (`claims`), and the webhook that is `due`.
+    /// users (`claims`), the webhook that is `due`, and the mark for the engine.
     fn apply_with_metadata(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
         let answer = self.apply(tables, job)?;
-        let WriteMetadata { claims, due } = &job.metadata;
+        let WriteMetadata { claims, due, is_unsent } = &job.metadata;
         if answer.is_ok() {
             claims.iter().try_for_each(|claims| tables.set_claims(job.document, Some(claims)))?;
             due.iter().try_for_each(|due| tables.set_due(job.document, Some(due)))?;
+            if *is_unsent {
+                tables.mark_unsent(job.document)?;
+            }
         }
         Ok(answer)
     }
@@ -235,6 +239,7 @@ impl Writer {
             Change::Tombstone(due) => return tables.tombstone(document, due.as_deref()).map(|()| Ok(None)),
             Change::Delete(all) => return all.iter().try_for_each(|one| tables.delete(*one)).map(|()| Ok(None)),
             Change::Delivered(due) => return tables.delivered(document, due).map(|()| Ok(None)),
+            Change::Sent => return tables.unmark_unsent(document).map(|()| Ok(None)),
             Change::Create(..) if tables.has_tombstone(document)? => return Ok(Err(StorageFault::InUse)),
             _ => {}
         }
@@ -261,6 +266,7 @@ impl Writer {
                 | Change::Tombstone(_)
                 | Change::Delete(_)
                 | Change::Delivered(_)
+                | Change::Sent
                 | Change::Sweep,
                 _,
             ) => {}

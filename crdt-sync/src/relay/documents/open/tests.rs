@@ -32,6 +32,10 @@ impl Replication for Lone {
     }
 
     fn changed(&self, _: ScopeId) {}
+
+    fn sent(&self, _: ScopeId) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
 }
 
 /// Opens a document on an empty store in memory, without versions.

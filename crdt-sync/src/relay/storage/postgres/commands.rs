@@ -175,7 +175,9 @@ impl Adding for Opened {
         let Some(_tenure) = self.own_if_absent(document)? else { return Ok(Added::IsPresent) };
         // These first: a second attempt leaves a document alone that is there.
         versions.iter().try_for_each(|versions| self.0.set_versions(document, versions))?;
-        wait(|done| self.0.create(document, entries, Trust::COPIED, WriteMetadata { claims, due: None }, done))?;
+        wait(|done| {
+            self.0.create(document, entries, Trust::COPIED, WriteMetadata { claims, ..WriteMetadata::default() }, done)
+        })?;
         Ok(Added::Now)
     }
 }

@@ -1,0 +1,39 @@
+//! Relays whose edits NATS does not take.
+
+use crdt_sync::drive::engine::ride;
+use crdt_sync::drive::websocket;
+
+use super::server::Server;
+use crate::operator::{Program, configure};
+use crate::relay::{board, note};
+use crate::rides::{LONG, quick, until};
+
+/// Such an edit stayed at its relay until a client opened the document there again.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs nats-server"]
+async fn edits_of_an_outage_are_sent_although_their_documents_were_closed() {
+    let (mut server, folder) = (Server::new().await, tempfile::tempdir().unwrap());
+    let lines = format!("documents_open_max = 1\n[engine]\nnats = '{}'", server.address());
+    let config = configure(folder.path(), &lines);
+    let names = ["closed for room", "open at the kill"];
+    server.kill();
+    let program = Program::start(&config);
+    for name in names {
+        let writer = board(name);
+        writer.edit(|board| board.notes().entry("during").write("the outage")).await.unwrap();
+        let _link = websocket::connect(&writer, &program.address);
+        assert!(writer.spread(1, LONG).await);
+    }
+    drop(program);
+
+    server.start().await;
+    let _program = Program::start(&config);
+    for name in names {
+        let reader = board(name);
+        let _ride = ride(&reader, server.client(), quick()).unwrap();
+        until(|| note(&reader, "during").is_some()).await;
+    }
+
+    let store = rusqlite::Connection::open(folder.path().join("kept/documents.sqlite")).unwrap();
+    until(|| store.query_row("SELECT count(*) FROM unsent", [], |row| row.get(0)) == Ok(0)).await;
+}
