@@ -41,6 +41,7 @@
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes`, `crdt_relay_requests_memory_bytes` | gauge | |
 //! | `crdt_relay_memory_limit_bytes`, `crdt_relay_memory_account_bytes`, `crdt_relay_memory_used_bytes` | gauge | |
 //! | `crdt_relay_documents_asleep` | gauge: the open documents whose data is only in the store | |
+//! | `crdt_relay_documents_behind` | gauge: the open documents with an edit that NATS has lacked for 5 seconds | |
 //! | `crdt_relay_documents_woken` | counter | |
 //! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
 //! | `crdt_relay_leases` | gauge: the relays that share the database | |
@@ -343,6 +344,7 @@ impl Relay {
         gauge!("crdt_relay_connections").set(self.connections() as f64);
         base::metrics::report_memory(&self.documents.budget.usage());
         gauge!("crdt_relay_documents_open").set(self.documents.open.len() as f64);
+        gauge!("crdt_relay_documents_behind").set(self.cluster.engine.documents_behind() as f64);
         if let Ok(others) = self.documents.repository.run(|repository| Ok(repository.others().len())).await {
             // Count this relay, too. Without a shared database, there are no leases.
             gauge!("crdt_relay_leases").set(self.documents.repository.lease().map_or(0, |_| others + 1) as f64);

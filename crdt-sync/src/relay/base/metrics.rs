@@ -68,6 +68,7 @@ pub(crate) fn register() {
         "connections",
         "documents_open",
         "documents_asleep",
+        "documents_behind",
         "documents_kept",
         "documents_memory_bytes",
         "requests_memory_bytes",
@@ -104,6 +105,7 @@ fn describe() {
     describe_gauge!("crdt_relay_connections", Unit::Count, "Open connections.");
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_asleep", Unit::Count, "Open documents whose data is only in the store.");
+    describe_gauge!("crdt_relay_documents_behind", Unit::Count, "Open documents whose edits NATS does not take.");
     describe_counter!("crdt_relay_documents_woken", Unit::Count, "Times that a sleeping document was loaded.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");

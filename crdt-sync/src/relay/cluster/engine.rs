@@ -104,11 +104,25 @@ impl Engine {
         self.rides.read(|all| all.values().any(|riding| is_down(&riding.status())))
     }
 
-    /// Describes an outage of NATS, if any open document has met one.
-    pub(crate) fn warning(&self) -> Option<String> {
-        let down = self.rides.read(|all| all.values().map(|riding| riding.status()).find(is_down))?;
-        Some(format!("edits can't be exchanged through NATS: {}", down.last_error?))
+    /// Counts the open documents whose edits NATS has not taken for a while.
+    pub(crate) fn documents_behind(&self) -> usize {
+        self.rides.read(|all| all.values().filter(|riding| is_behind(&riding.status())).count())
     }
+
+    /// Describes the trouble of an open document that can't read from NATS, or whose edits NATS does not take.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let is_troubled = |status: &Status| is_down(status) || is_behind(status);
+        let status = self.rides.read(|all| all.values().map(|riding| riding.status()).find(is_troubled))?;
+        let why =
+            status.last_error.map_or_else(|| "they do not appear in its log".to_owned(), |error| error.to_string());
+        Some(format!("edits can't be exchanged through NATS: {why}"))
+    }
+}
+
+/// Returns true if the log has lacked an edit for longer than a repair takes.
+#[cfg(feature = "engine-nats")]
+fn is_behind(status: &Status) -> bool {
+    status.behind >= Duration::from_secs(5)
 }
 
 /// Returns true if a ride has failed to reach NATS. A lack of memory is no outage: the log has edits that a request
@@ -164,6 +178,10 @@ impl Engine {
 
     pub(crate) fn is_down(&self) -> bool {
         false
+    }
+
+    pub(crate) fn documents_behind(&self) -> usize {
+        0
     }
 
     pub(crate) fn warning(&self) -> Option<String> {

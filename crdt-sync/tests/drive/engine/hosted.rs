@@ -17,7 +17,7 @@ use crate::relay::{board, note, relay};
 use crate::rides::{LONG, quick, until, visit};
 use crate::{config, digest, node};
 
-async fn limited(server: &str, account: &str) -> Server {
+pub(super) async fn limited(server: &str, account: &str) -> Server {
     let account = format!("shop {{ jetstream {{ {account} }}, users [{{ {ADA} }}] }}");
     Server::with(format!("jetstream {{ STORE, {server} }}, accounts {{ {account} }}")).await
 }

@@ -1,8 +1,12 @@
 //! Relays whose edits NATS does not take.
 
-use crdt_sync::drive::engine::ride;
+use std::time::Duration;
+
+use crdt_sync::ScopeId;
+use crdt_sync::drive::engine::{Engine as _, ride};
 use crdt_sync::drive::websocket;
 
+use super::hosted::limited;
 use super::server::Server;
 use crate::operator::{Program, configure};
 use crate::relay::{board, note};
@@ -36,4 +40,30 @@ async fn edits_of_an_outage_are_sent_although_their_documents_were_closed() {
 
     let store = rusqlite::Connection::open(folder.path().join("kept/documents.sqlite")).unwrap();
     until(|| store.query_row("SELECT count(*) FROM unsent", [], |row| row.get(0)) == Ok(0)).await;
+}
+
+/// The relay could read from NATS, and so said only "ready".
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs nats-server"]
+async fn a_relay_warns_while_nats_refuses_its_edits() {
+    let (server, folder) = (limited("", "max_bytes_required: true").await, tempfile::tempdir().unwrap());
+    let program = Program::start(&configure(folder.path(), &format!("[engine]\nnats = '{}'", server.address())));
+    let says = async |path: &str, words: &str| {
+        let asking = async {
+            while !program.get(path).await.contains(words) {
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        };
+        tokio::time::timeout(LONG, asking).await.unwrap_or_else(|_| panic!("{path} never says {words:?}"));
+    };
+    let writer = board("refused");
+    writer.edit(|board| board.notes().entry("note").write("only here")).await.unwrap();
+    let _link = websocket::connect(&writer, &program.address);
+    says("/readyz", "set `max_bytes`").await;
+    says("/metrics", "crdt_relay_documents_behind 1").await;
+
+    // A stream that exists takes the edits.
+    server.client().max_bytes(100_000).append(ScopeId::named("refused"), vec![0]).await.unwrap();
+    says("/metrics", "crdt_relay_documents_behind 0").await;
+    assert!(!program.get("/readyz").await.contains("NATS"));
 }
