@@ -511,9 +511,9 @@ impl Connections {
         let reason = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
                 debug!(?ended, "link ended");
-                // A client whose document was closed under it is told that the store has failed. For another relay,
-                // that may be a normal end: one that has come only to vote does not keep the document open.
-                (core.is_closed() && !connection.pass.is_relay).then_some(CloseReason::STORE_FAILED)
+                // A client whose document was closed under it is told why. For another relay, that may be a normal end:
+                // one that has come only to vote does not keep the document open.
+                (core.is_closed() && !connection.pass.is_relay).then(|| guest.close_reason())
             }
             reason = when_woken(dismissed) => Some(reason),
         };

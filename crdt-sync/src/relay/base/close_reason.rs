@@ -44,6 +44,10 @@ impl CloseReason {
     pub(crate) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(crate) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");
+    /// Not 4001, as the deletion may still fail. The next attempt tells.
+    pub(crate) const DELETING: Self = Self::new(1013, "closed", "the document is being deleted");
+    pub(crate) const ERASING: Self =
+        Self::new(1013, "closed", "deleted data is being erased from the document: connect again");
     pub(crate) const MOVED: Self =
         Self::new(1013, "moved", "the document is in use elsewhere, or on its way to another relay: try again");
     pub(crate) const EARLY: Self = Self::new(1013, "early", "the token is not valid yet: try again later");

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use super::Documents;
 use super::versions::{State, own_limits};
+use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::storage::Tenure;
 use crate::relay::storage::document::DocumentStorage;
@@ -48,7 +49,7 @@ impl Documents {
             Ok(true)
         };
 
-        let deleted = self.open.while_closed(document, delete).await;
+        let deleted = self.open.while_closed(document, CloseReason::DELETING, delete).await;
         self.admission.forget(document);
         deleted.unwrap_or_else(|| Err(std::io::Error::other("the relay is closed").into()))
     }

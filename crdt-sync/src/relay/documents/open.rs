@@ -40,6 +40,7 @@ use crate::drive::net::tcp::Service;
 use crate::drive::node::any::AnyNode;
 use crate::model::data_type;
 use crate::relay::base::blocking::Blocking;
+use crate::relay::base::close_reason::CloseReason;
 use crate::relay::storage::repository::Repository;
 use crate::relay::storage::store_failed;
 use crate::types::{Config, NodeError, ScopeId, StorageFault};
@@ -327,6 +328,11 @@ impl Guest {
         Arc::clone(&self.turns).acquire_owned().await.ok()
     }
 
+    /// What a client is told once the document has closed under it.
+    pub(crate) fn close_reason(&self) -> CloseReason {
+        self.loader.close_reason.get().copied().unwrap_or(CloseReason::STORE_FAILED)
+    }
+
     /// An estimate of the document's memory.
     pub(crate) fn memory_bytes(&self) -> usize {
         self.statistics.known().bytes
@@ -452,10 +458,11 @@ impl OpenDocuments {
         }
     }
 
-    /// Closes a document whoever is in it, and does blocking work before anybody can open it again.
+    /// Closes a document, tells whoever is in it `why`, and does blocking work before anybody can open it again.
     pub(crate) async fn while_closed<R: Send + 'static>(
         &self,
         document: ScopeId,
+        why: CloseReason,
         work: impl FnOnce() -> R + Send + 'static,
     ) -> Option<R> {
         let table = Arc::clone(&self.0);
@@ -463,6 +470,7 @@ impl OpenDocuments {
             let slot = table.slots(|slots| Some(Arc::clone(slots.as_mut()?.entry(document).or_default())))?;
             let mut locked = slot.0.lock().await;
             if let Some(opened) = locked.take() {
+                opened.loader.close_reason.get_or_init(|| why);
                 drop(close_document(opened).await);
             }
             let answer = table.opening.run(work).await.ok();
@@ -641,6 +649,7 @@ impl Slot {
     /// Closes the slot's document if it is open, whoever is in it.
     async fn close(self: Arc<Self>) -> Result<(), NodeError> {
         let Some(opened) = self.0.lock().await.take() else { return Ok(()) };
+        opened.loader.close_reason.get_or_init(|| CloseReason::SHUTDOWN);
         Box::pin(close_document(opened)).await.1
     }
 }
@@ -777,7 +786,12 @@ async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), Nod
     let received_dots = closed.await;
     let outcome = RelayNode::clone(&opened.node).close().await;
     if let Err(error) = &outcome {
-        store_failed(opened.document, error);
+        match opened.loader.close_reason.get().copied() {
+            Some(CloseReason::MEMORY_SHORT | CloseReason::MEMORY_LIMIT) => {
+                warn!(document = %opened.document, %error, "a document was closed for lack of memory");
+            }
+            _ => store_failed(opened.document, error),
+        }
     }
 
     let is_stored = outcome.is_ok() && awake.is_some();

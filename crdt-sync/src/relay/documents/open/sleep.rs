@@ -4,7 +4,7 @@
 //! Waking loads the data again, and has to reserve memory through the [`Admission`], as opening does.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
@@ -36,6 +36,8 @@ pub(crate) struct Loader {
     statistics: Statistics,
     /// Of all who need the document, one reserves for it.
     turn: Mutex<()>,
+    /// Why the relay has closed the document under its clients. Without a reason, its store has failed.
+    pub(super) close_reason: OnceLock<CloseReason>,
 }
 
 impl Loader {
@@ -55,8 +57,14 @@ impl Loader {
             (ms > 0).then(|| Duration::from_millis(ms.saturating_mul(factor)))
         };
 
-        let loader =
-            Arc::new(Self { document, core: Arc::downgrade(core), admission, statistics, turn: Mutex::default() });
+        let loader = Arc::new(Self {
+            document,
+            core: Arc::downgrade(core),
+            admission,
+            statistics,
+            turn: Mutex::default(),
+            close_reason: OnceLock::new(),
+        });
         let for_links = Arc::clone(&loader);
         let runtime = Handle::current();
         let on_need = move |_: &Arc<Driver>| {
@@ -122,7 +130,7 @@ impl Loader {
                 }
             }
         }
-        self.give_up(&self.refusal());
+        self.give_up(self.close_reason.get_or_init(|| self.refusal()));
         None
     }
 

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use super::{Saved, State, Trouble, load, own_limits};
+use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::Documents;
 use crate::relay::storage::document::DocumentStorage;
 use crate::relay::storage::repository::Repository;
@@ -22,7 +23,8 @@ impl Documents {
     ) -> Result<u64, E> {
         let repository = Arc::clone(&self.repository);
         let closed = || Trouble::Node(NodeError::Closed);
-        let rewritten = self.open.while_closed(document, move || rewrite(&repository, document, erase)).await;
+        let work = move || rewrite(&repository, document, erase);
+        let rewritten = self.open.while_closed(document, CloseReason::ERASING, work).await;
 
         // The errors are, from the outside in: the document could not be held closed, the store has failed, and `erase`
         // has refused.
