@@ -98,13 +98,13 @@ impl Documents {
         budget: Budget,
         replication: Arc<dyn Replication>,
     ) -> io::Result<Arc<Self>> {
-        let versions = Arc::new(Versions::new(budget));
+        let admission = Admission::new(Arc::clone(&repository), budget);
+        let versions = Arc::new(Versions::new(Arc::clone(&admission)));
         let opener = open::opener(&repository, &rooms, &versions, &replication, Workers::new()?.in_turns());
 
         // With a database, each read waits for a flush, so more of them run at once.
         let reading = Blocking::new(if repository.lease().is_some() { 16 } else { 2 });
         let open = OpenDocuments::new(opener, config.documents_open_max, replication);
-        let admission = Admission::new(Arc::clone(&repository), versions.budget.clone());
         open.admit_by(&admission);
 
         let documents = Self {

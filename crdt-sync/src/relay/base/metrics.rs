@@ -120,7 +120,7 @@ fn describe() {
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
     describe_counter!("crdt_relay_growth_refused", Unit::Count, "Edits and uploads that a full document has refused.");
-    describe_counter!("crdt_relay_versions_failed", Unit::Count, "Automatic versions that could not be saved.");
+    describe_counter!("crdt_relay_versions_failed", Unit::Count, "Versions that could not be saved.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
     describe_gauge!("crdt_relay_webhooks_backlog", Unit::Count, "Webhooks that are not delivered yet.");
     describe_gauge!("crdt_relay_webhooks_failing", Unit::Count, "Webhooks that wait for a retry.");

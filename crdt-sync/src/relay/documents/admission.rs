@@ -234,6 +234,11 @@ impl Admission {
         });
     }
 
+    /// Ends a warning early, as its cause is gone.
+    pub(super) fn end_warning(&self, document: ScopeId, text: &'static str) {
+        self.at_limit.update(|all| all.remove(&(document, text)));
+    }
+
     /// Lists the present warnings for the operator: documents that are too large to load, open documents that have met
     /// a limit lately, and a general shortage of memory.
     pub(crate) fn warnings(&self) -> Vec<String> {

@@ -9,9 +9,12 @@
 mod erasure;
 pub(crate) mod history;
 
+use std::sync::Arc;
+
 use crdt_core::codec::DecodeLimits;
 use crdt_core::{Archive, Causal, Document};
 
+use super::admission::Admission;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::relay::base::blocking::Blocking;
@@ -27,6 +30,8 @@ pub(crate) type Saved = Archive<Document>;
 pub(crate) struct Versions {
     pub(crate) settings: Watch<Option<RelayVersions>>,
     pub(super) budget: Budget,
+    /// It keeps the warnings about documents.
+    admission: Arc<Admission>,
     /// The threads for requests and automatic saves. They are not the workers of documents.
     pub(crate) threads: Blocking,
     /// The threads for the last save of a document that closes. It still holds its place among the open ones, so it
@@ -38,10 +43,11 @@ pub(crate) struct Versions {
 
 impl Versions {
     /// Creates the thread pools for work on versions. Versions stay off until `settings` is set.
-    pub(super) fn new(budget: Budget) -> Self {
+    pub(super) fn new(admission: Arc<Admission>) -> Self {
         Self {
             settings: Watch::default(),
-            budget,
+            budget: admission.budget.clone(),
+            admission,
             threads: Blocking::new(4),
             closing: Blocking::new(2),
             scrubbing: Blocking::new(1),

@@ -72,7 +72,11 @@ impl Api {
                     })
                     .await
             }
-            Wish::Save { name } => history.with_store(move |store| save(store, name.as_deref())).await,
+            Wish::Save { name } => {
+                let saved = history.with_store(move |store| save(store, name.as_deref())).await;
+                history.report_failure(&saved);
+                Ok(saved?)
+            }
             Wish::View { id, schema } => {
                 history.with_store(move |store| read_version(store, id, schema.as_deref())).await
             }
@@ -176,7 +180,7 @@ fn versions_as_json(store: &VersionStore, saved: &Saved) -> Vec<Json> {
 }
 
 /// Saves the present state as a version, and answers with the description of the newest version.
-fn save(store: &mut VersionStore, name: Option<&str>) -> Outcome {
+fn save(store: &mut VersionStore, name: Option<&str>) -> Result<Reply, Trouble> {
     let saved = store.save(&store.durable_state()?, name)?;
     Ok(Reply::ok(&versions_as_json(store, &saved).pop().unwrap_or_default()))
 }

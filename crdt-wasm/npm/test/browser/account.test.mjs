@@ -211,7 +211,7 @@ test("more documents with clients than fit sleep in turn, and only busy ones kee
 test("a document whose automatic versions have stopped raises a warning", async (context) => {
   const relay = await startApi(context, settings(SMALL).replace("pause_seconds = 0", "pause_seconds = 1"), { embedded: true });
   for (let at = 0; (await patiently(() => add(relay, "album", at))).status === 200; at++);
-  const warns = async () => /automatic versions have stopped/.test((await relay.call("GET", "status")).warnings.join());
+  const warns = async () => /version was not saved/.test((await relay.call("GET", "status")).warnings.join());
   // The memory is enough for one version of a full document, but not to add a second. Each pause after an edit begins one.
   for (let at = 0; !(await warns()); at++) {
     assert.ok(at < 10, "the status never warns");

@@ -19,3 +19,15 @@ test("a client whose document is erased or deleted is not told that the store ha
   await until(async () => (await refused()).deleted > 0 || sleep(20));
   assert.deepEqual([(await refused()).closed, (await refused()).store_failed], [2, undefined]);
 });
+
+test("a refused version raises a warning, and the next saved one ends it", async (context) => {
+  const relay = await startApi(context, `${API}[versions]\npause_seconds = 0\ncount_max = 2\n`);
+  async function save(version) {
+    await relay.count("a");
+    const { status } = await relay.call("POST", "documents/a/versions", { body: JSON.stringify(version) });
+    return { status, warns: /version was not saved/.test((await relay.call("GET", "status")).warnings.join()) };
+  }
+  assert.deepEqual(await save({ name: "first" }), { status: 200, warns: false });
+  assert.deepEqual(await save({ name: "one name too many" }), { status: 413, warns: true });
+  assert.deepEqual(await save({}), { status: 200, warns: false });
+});

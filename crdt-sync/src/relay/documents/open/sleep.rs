@@ -134,13 +134,6 @@ impl Loader {
         None
     }
 
-    /// Tells the operator that this document has met a limit.
-    pub(crate) fn warn(&self, text: &'static str) {
-        if let Some(admission) = &self.admission {
-            admission.warn(self.document, text);
-        }
-    }
-
     /// Returns the reason why the memory to wake this document was refused.
     fn refusal(&self) -> CloseReason {
         let refusal = self.admission.as_ref().and_then(|admission| admission.refusal(self.document));

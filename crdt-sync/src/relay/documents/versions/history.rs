@@ -40,6 +40,10 @@ const ARCHIVE_COPIES: usize = 3;
 /// In place of a multiple of the memory of a read, for work that does not copy the present state.
 const ARCHIVE_ONLY: usize = 0;
 
+/// The warning about a document, from a refusal of a version until the next one is saved.
+const NOT_SAVED: &str =
+    "its last version was not saved; the log says why, such as `memory_bytes` or the limits of [versions]";
+
 /// Lets one at a time use the versions, until the document closes.
 pub(crate) struct VersionHistory {
     all: Arc<Versions>,
@@ -59,6 +63,7 @@ struct Activity {
 
 /// What it takes to use the versions. All of its calls block.
 pub(crate) struct VersionStore {
+    all: Arc<Versions>,
     repository: Arc<Repository>,
     /// That under which the node was loaded. Another relay may erase what the node holds once it is lost.
     tenure: Option<Tenure>,
@@ -100,6 +105,7 @@ impl VersionHistory {
             StateAtOpening { time_ms, bytes, _memory: memory }
         });
         let store = VersionStore {
+            all: Arc::clone(&all),
             repository: Arc::clone(repository),
             tenure,
             document,
@@ -182,11 +188,7 @@ impl VersionHistory {
                 history
                     .activity
                     .update(|activity| activity.end(matches!(saved, Err(Trouble::Node(_) | Trouble::Busy))));
-                if matches!(saved, Err(Trouble::Full | Trouble::MemoryLimit)) {
-                    loader
-                        .warn("its automatic versions have stopped: raise `memory_bytes`, or the limits of [versions]");
-                }
-                history.report_failure(saved);
+                history.report_failure(&saved);
             });
         }
         !self.activity.read(|activity| activity.may_lack(changes))
@@ -200,22 +202,25 @@ impl VersionHistory {
             let save = |store: &mut VersionStore, _memory| {
                 store.save(&store.node.core.read(|replica| replica.data::<Document>().clone()), None).map(drop)
             };
-            self.report_failure(self.run_on(&self.all.closing, 1, save).await);
+            self.report_failure(&self.run_on(&self.all.closing, 1, save).await);
         }
         *self.store.lock().await = None;
     }
 
-    /// Logs and counts an automatic save that has failed, unless the cause is harmless or passes by itself.
-    fn report_failure(&self, saved: Result<(), Trouble>) {
+    /// Logs and counts a save that has failed, and warns the operator, unless there was nothing to save.
+    pub(crate) fn report_failure<R>(&self, saved: &Result<R, Trouble>) {
         let why = match saved {
-            Ok(()) | Err(Trouble::Off | Trouble::Empty | Trouble::Busy | Trouble::Node(NodeError::Closed)) => return,
+            Ok(_) | Err(Trouble::Off | Trouble::Empty | Trouble::Node(NodeError::Closed)) => return,
+            // This need not pass: the open documents themselves may leave no room.
+            Err(Trouble::Busy) => "too little of `memory_bytes` is free".to_owned(),
             Err(Trouble::Full) => "it does not fit the limits of [versions] beside the named ones".to_owned(),
             Err(Trouble::MemoryLimit) => "it needs more memory than `memory_bytes` allows".to_owned(),
             Err(Trouble::Unreadable(fault)) => fault.to_string(),
             Err(Trouble::Node(error)) => error.to_string(),
         };
         metrics::counter!("crdt_relay_versions_failed").increment(1);
-        warn!(document = %self.document, why, "an automatic version was not saved");
+        warn!(document = %self.document, why, "a version was not saved");
+        self.all.admission.warn(self.document, NOT_SAVED);
     }
 }
 
@@ -364,6 +369,7 @@ impl VersionStore {
         }
 
         self.at_opening = None;
+        self.all.admission.end_warning(self.document, NOT_SAVED);
         Ok(saved)
     }
 
