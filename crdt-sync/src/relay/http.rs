@@ -18,6 +18,7 @@ mod edit;
 mod forward;
 mod head;
 mod list;
+mod once;
 mod patch;
 mod query;
 mod read;

@@ -100,7 +100,7 @@ impl Api {
     async fn execute(&self, request: DocumentRequest) -> Outcome {
         let level = level(request.level.as_deref(), request.age_ms)?;
         let id = request.document();
-        let DocumentRequest { name, by_prefix, session, within_ms, action, .. } = request;
+        let DocumentRequest { name, by_prefix, session, within_ms, action, key, .. } = request;
         let token = session.map_or(Ok(Token::new(id)), |token| token.parse()).map_err(bad_session)?;
         let within = Duration::from_millis(within_ms.into());
 
@@ -176,11 +176,11 @@ impl Api {
             }
             Action::Versions(wish) => {
                 let _place = place?;
-                self.handle_versions_request(id, wish, token, level, within).boxed().await
+                self.handle_versions_request(id, wish, key, token, level, within).boxed().await
             }
             Action::Adopt { state } => {
                 let _place = place?;
-                self.adopt(id, state).boxed().await
+                self.adopt(id, state, key).boxed().await
             }
         }
     }
@@ -500,7 +500,7 @@ pub(super) fn not_found() -> Reply {
 }
 
 pub(super) fn key_reused() -> Reply {
-    Reply::problem(422, "key_reused", "this `Idempotency-Key` was used for another patch")
+    Reply::problem(422, "key_reused", "this `Idempotency-Key` was used for another request")
 }
 
 pub(super) fn not_yet(why: impl std::fmt::Display) -> Reply {

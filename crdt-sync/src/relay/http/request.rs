@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::caller::Caller;
 use super::condition::Condition;
+use super::once::RequestKey;
 use super::query::{self, Query};
 use super::reply::Reply;
 use super::routes::Call;
@@ -34,6 +35,9 @@ pub(crate) struct DocumentRequest {
     pub(super) age_ms: Option<u32>,
     pub(super) within_ms: u32,
     pub(super) action: Action,
+    /// For a change of the versions, or a fork. A patch and a restore have their key in the action.
+    #[serde(default)]
+    pub(super) key: Option<RequestKey>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -62,7 +66,7 @@ impl DocumentRequest {
     pub(super) fn new(id: ScopeId, name: Option<String>, pass: &Pass, action: Action) -> Self {
         let id = id.to_bytes();
         let by_prefix = pass.by_prefix;
-        Self { id, name, by_prefix, session: None, level: None, age_ms: None, within_ms: 0, action }
+        Self { id, name, by_prefix, session: None, level: None, age_ms: None, within_ms: 0, action, key: None }
     }
 
     /// Takes the query parameters that say what the request waits for: the edits in a session token, a consistency

@@ -23,6 +23,7 @@ use serde_json::{Value as Json, json};
 
 use self::request::Wish;
 use super::document::{LOG_WITHIN, Outcome, Write, in_session, not_found, unread};
+use super::once::{Once, RequestKey};
 use super::reply::Reply;
 use super::{Api, read, schema};
 use crate::relay::base::budget::Shortage;
@@ -48,6 +49,7 @@ impl Api {
         &self,
         document: ScopeId,
         wish: Wish,
+        key: Option<RequestKey>,
         token: Token,
         level: Level,
         within: Duration,
@@ -73,9 +75,10 @@ impl Api {
                     .await
             }
             Wish::Save { name } => {
-                let saved = history.with_store(move |store| save(store, name.as_deref())).await;
+                let once = self.once(document, key)?;
+                let saved = history.with_store(move |store| save(store, name.as_deref(), &once)).await;
                 history.report_failure(&saved);
-                Ok(saved?)
+                saved?
             }
             Wish::View { id, schema } => {
                 history.with_store(move |store| read_version(store, id, schema.as_deref())).await
@@ -87,12 +90,20 @@ impl Api {
                 history.with_memory(TO_COMPARE, move |store, _memory| diff(store, from, to)).await
             }
             Wish::Delete { id } => {
-                history
-                    .with_archive(move |store| store.delete(id)?.then_some(Reply::DONE).ok_or_else(|| no_version(id)))
-                    .await
+                let once = self.once(document, key)?;
+                let delete =
+                    move |store: &mut VersionStore| if store.delete(id)? { Ok(()) } else { Err(no_version(id)) };
+                history.with_archive(move |store| once.run(guest.node(), || delete(store))).await
             }
-            Wish::DeleteAll => history.with_archive(|store| Ok(store.delete_all().map(|()| Reply::DONE)?)).await,
+            Wish::DeleteAll => {
+                let once = self.once(document, key)?;
+                history.with_archive(move |store| once.run(guest.node(), || Ok(store.delete_all()?))).await
+            }
             Wish::Erase { path, force, schema } => {
+                if let Some(count) = self.once(document, key)?.earlier()? {
+                    return Ok(Reply::ok(&json!({ "erased": count })));
+                }
+
                 // First erase what the document itself still hides, and then what only its versions have.
                 let shape = schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?;
                 let kept = Arc::new(OnceLock::new());
@@ -111,6 +122,14 @@ impl Api {
                 let count =
                     self.documents.erase(document, move |saved, state| erase(saved, state, &path, force)).await?;
                 let kept = kept.get().filter(|kept| !kept.is_empty()).map(|kept| ("kept", json::paths(kept)));
+
+                // A stored key has no room for the paths at which data may stay. So such an erasure is repeated in full.
+                if key.is_some() && kept.is_none() {
+                    let guest = self.enter_document(document, LogNeed::Nothing, within).await?;
+                    let once = self.once(document, key)?;
+                    let stored = self.documents.versions.threads.run(move || once.store(guest.node(), count));
+                    stored.await.map_err(Reply::unavailable)??;
+                }
                 Ok(Reply::ok(&kept.into_iter().chain([("erased", count.into())]).collect()))
             }
             Wish::Restore { id, except, key, majority } => {
@@ -137,8 +156,8 @@ impl Api {
     }
 
     /// Completes a fork: makes `state`, an encoded version in base64, the content of a new document. Fails with 409 if
-    /// that document exists.
-    pub(super) async fn adopt(&self, document: ScopeId, state: String) -> Outcome {
+    /// that document exists. A repetition with the same `key` needs no state.
+    pub(super) async fn adopt(&self, document: ScopeId, state: String, key: Option<RequestKey>) -> Outcome {
         let budget = &self.documents.budget;
 
         // Reserve memory by the encoded size, with a cap: however small its entries are, the state was that of a
@@ -147,22 +166,37 @@ impl Api {
         let memory = budget.reserve_capped(most.max(state.len().saturating_mul(FORK_COPIES))).await?;
         let decode = move || State::decode_within(&STANDARD.decode(state).ok()?, own_limits()).ok();
         let state = self.documents.versions.threads.run(decode).await.ok().flatten();
-        let state =
-            state.ok_or_else(|| Reply::unavailable("the relay that runs the new document can't read the version"))?;
 
         let quota = self.settings.borrow().config.document_bytes_max;
         let guest = self.enter_document(document, LogNeed::End, LOG_WITHIN).await?;
+        let once = self.once(document, key)?;
 
         // Afterwards, the reservation becomes part of the document's counted memory.
         let _growth = guest.charge().growth_within(memory);
         in_session(guest, Token::new(document), move |mut session| {
             let adopt = async move {
                 Arc::clone(&session.node.core).change(|replica, now| {
+                    let state = match (once.earlier(), state) {
+                        (Ok(None), Some(state)) => state,
+                        (Ok(None), None) => {
+                            return Ok(Err(Reply::unavailable(
+                                "the relay that runs the new document can't read the version",
+                            )));
+                        }
+                        (earlier, _) => {
+                            session.inner.note_all_written(replica);
+                            return Ok(earlier.map(drop));
+                        }
+                    };
+                    let edit = state.seen().iter().next();
                     replica.set_quota(quota);
 
                     // This takes the state only if the document does not exist yet. If it has this very state, the
                     // request is a repetition, and succeeds without a change.
                     let adopted = replica.begin_as(state, now, exists, |why| Reply::problem(409, "conflict", why));
+                    if matches!(adopted, Ok(Ok(()))) {
+                        once.add(edit, 0);
+                    }
                     session.inner.note_all_written(replica);
                     adopted
                 })??;
@@ -179,10 +213,21 @@ fn versions_as_json(store: &VersionStore, saved: &Saved) -> Vec<Json> {
     json::versions(saved, &store.node.core.read(|replica| json::authors(replica.data::<Document>())))
 }
 
-/// Saves the present state as a version, and answers with the description of the newest version.
-fn save(store: &mut VersionStore, name: Option<&str>) -> Result<Reply, Trouble> {
-    let saved = store.save(&store.durable_state()?, name)?;
-    Ok(Reply::ok(&versions_as_json(store, &saved).pop().unwrap_or_default()))
+/// Saves the present state as a version, and answers with its description. A repetition gets that of the first request's
+/// version. The outer error says why no version could be saved.
+fn save(store: &mut VersionStore, name: Option<&str>, once: &Once) -> Result<Outcome, Trouble> {
+    let (saved, id) = match once.earlier() {
+        Err(reused) => return Ok(Err(reused)),
+        Ok(Some(id)) => (store.read()?, id),
+        Ok(None) => {
+            let saved = store.save(&store.durable_state()?, name)?;
+            let id = saved.versions().last().expect("a save leaves a version").id;
+            once.store(&store.node, id)?;
+            (saved, id)
+        }
+    };
+    let version = versions_as_json(store, &saved).into_iter().find(|version| version["id"] == id);
+    Ok(version.map(|version| Reply::ok(&version)).ok_or_else(|| no_version(id)))
 }
 
 fn view(saved: &Saved, id: u64) -> Result<State, Reply> {

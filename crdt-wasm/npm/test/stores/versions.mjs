@@ -99,6 +99,33 @@ export function testVersions(start, startOther) {
     assert.equal(doc.snapshot().body, "Hi Bob, ada");
   });
 
+  test("a request that is repeated with its key changes nothing, also after a restart", async (context) => {
+    const relays = await start(context, BY_HAND);
+    const once = (request, body, key = request) => ask(relays.at(-1), request, body, { "idempotency-key": key });
+    const [relay] = relays;
+    await patch(relay, "as signed");
+    const requests = [
+      ["DELETE a/versions?all=true"],
+      ["POST a/versions", { name: "Signed" }],
+      ["POST a/versions", { name: "Draft" }, "another save"],
+      ["POST a/versions/2/fork", { name: "copy" }],
+      ["DELETE a/versions/2"],
+      ["POST a/versions/erase", { path: [] }],
+    ];
+    async function answers() {
+      const all = [];
+      for (const request of requests) all.push(await once(...request));
+      return all.map(({ status, id, erased }) => [status, id ?? erased]);
+    }
+    assert.deepEqual(await answers(), [[204, undefined], [200, 1], [200, 2], [200, undefined], [204, undefined], [200, 0]]);
+
+    await restart(relays, "SIGTERM");
+    for (const name of ["a", "copy"]) await patch(relay, "changed later", name);
+    assert.deepEqual(await answers(), [[204, undefined], [200, 1], [404, undefined], [200, undefined], [204, undefined], [200, 0]]);
+    assert.deepEqual([await bodies(relay), (await ask(relay, "GET copy")).data.body], [["as signed"], "changed later"]);
+    assert.equal((await once("POST a/versions", { name: "Another name" })).code, "key_reused");
+  });
+
   test("they are saved in a pause and on closing, and survive kills and a move to the other store", async (context) => {
     const relays = await start(context, `${API}[versions]\npause_seconds = 1\n`);
     const [relay] = relays;

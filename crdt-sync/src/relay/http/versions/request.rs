@@ -7,7 +7,7 @@ use axum::body::Body;
 use hyper::{Method, header};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::relay::auth::access::Access;
 use crate::relay::base::budget::Reservation;
@@ -17,6 +17,7 @@ use crate::relay::documents::versions::Trouble;
 use crate::relay::http::body;
 use crate::relay::http::caller::Caller;
 use crate::relay::http::document::Outcome;
+use crate::relay::http::once::RequestKey;
 use crate::relay::http::query::Query;
 use crate::relay::http::reply::Reply;
 use crate::relay::http::request::{self, Action, DocumentRequest, NAME_BYTES_MAX};
@@ -166,12 +167,21 @@ pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -
 
     // The fork counts as the creation of a document, and its state as an edit: `afford` waits for the rate limit.
     caller.count(new_document, &pass, true).await?;
-    let state = call.api().handle_document_request(encode).await.into_base64()?;
-    caller.afford(state.len()).await;
-    Ok(call
-        .api()
-        .handle_document_request(DocumentRequest::new(new_document, Some(name), &pass, Action::Adopt { state }))
-        .await)
+    let key = encode.key;
+    let adopt = |state| {
+        let mut request = DocumentRequest::new(new_document, Some(name), &pass, Action::Adopt { state });
+        request.key = key;
+        call.api().handle_document_request(request)
+    };
+    match call.api().handle_document_request(encode).await.into_base64() {
+        Ok(state) => {
+            caller.afford(state.len()).await;
+            Ok(adopt(state).await)
+        }
+        // The version may be gone, and a repetition does without it.
+        Err(refusal) if key.is_some() => Some(adopt(String::new()).await).filter(Reply::is_ok).ok_or(refusal),
+        Err(refusal) => Err(refusal),
+    }
 }
 
 /// A request that may be carried out, with what it holds until then.
@@ -225,7 +235,14 @@ async fn admit(
         (String::new(), None)
     };
 
-    request.action = Action::Versions(wish(Given { query: &mut query, body: &body, user: pass.user.as_deref() })?);
+    let user = pass.user.as_deref();
+    let wish = wish(Given { query: &mut query, body: &body, user })?;
+    if !call.head.method.is_safe() {
+        // A fork keeps its key in the new document, so the hash names the original.
+        let asked = json!([request.document().to_string(), wish]).to_string();
+        request.key = request::key(&call.head, user)?.map(|key| RequestKey::new(key, &asked));
+    }
+    request.action = Action::Versions(wish);
     query.end()?;
     caller.afford(body.len()).await;
     Ok(Admitted { request, _caller: caller, _memory: memory })
