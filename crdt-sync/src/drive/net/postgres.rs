@@ -16,5 +16,12 @@ pub(crate) use self::tls::Tls;
 
 /// The library's own text for an error of the server is only "db error".
 pub(crate) fn explain(error: &tokio_postgres::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}").replace('\n', "; "))
+    let why =
+        error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}").replace('\n', "; "));
+
+    // Its code is that of any missing privilege, and its text may be in another language.
+    if error.as_db_error().is_some_and(|error| error.routine() == Some("check_enable_rls")) {
+        return why + "; turn row-level security off for that table, or give this role BYPASSRLS";
+    }
+    why
 }

@@ -138,6 +138,19 @@ test("a relay makes do with fewer connections than it wants, and warns of that a
   assert.match(await logOf(context, modest), /have rights.*public/);
 });
 
+test("rows that a policy hides do not pass for missing ones", async (context) => {
+  const database = postgres.create();
+  const owner = await startApi(context, API + tableOf(database.url));
+  await owner.count("a");
+  await owner.kill("SIGTERM");
+  database.sql(`grant all on all tables in schema public to plain;
+    alter table crdt_documents enable row level security; alter table crdt_journal enable row level security`);
+  const relay = await startApi(context, API + tableOf(asPlain(database)));
+  assert.equal((await relay.get("a")).status, 503);
+  assert.match(relay.documents("backup", relay.file("backup")).stderr, /row-level security.*BYPASSRLS/);
+  assert.match(owner.documents("backup", owner.file("backup")).stdout, /^1 documents/);
+});
+
 test("each schema has a store of its own", async (context) => {
   const database = postgres.create();
   const relays = await Promise.all(["one", "one", "user"].map((schema) => startApi(context, `${API}[versions]\n${tableOf(database.url)}schema = "${schema}"\n`)));

@@ -15,11 +15,13 @@ use super::fallback;
 
 /// Begins each transaction. Nothing is set for the session: behind a pooler, the next transaction may get another one.
 ///
-/// A process that is paused before it has sent its `commit` must not keep its locks.
+/// A process that is paused before it has sent its `commit` must not keep its locks. Rows that a policy hides would pass for
+/// missing ones, so `row_security` has such a statement fail, as in `pg_dump`.
 const BEGIN: &str = "
     begin isolation level read committed;
     set local lock_timeout = '3s';
     set local idle_in_transaction_session_timeout = '5s';
+    set local row_security = off;
     set local client_min_messages = 'warning';
     select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') <> 'remote_apply'";
 
