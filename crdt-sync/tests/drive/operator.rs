@@ -228,9 +228,9 @@ async fn sigterm_ends_it_in_order() {
         std::fs::write(&file, "changed").unwrap();
         assert!(!check().status.success());
     }
-    done(&["documents", "delete", "board", "--config", config]);
+    done(&["documents", "drop-copy", "board", "--config", config]);
     assert_eq!(done(&["documents", "list", "--config", config]), "");
-    assert!(!call(&["documents", "delete", "board", "--config", config]).status.success());
+    assert!(!call(&["documents", "drop-copy", "board", "--config", config]).status.success());
 }
 
 #[tokio::test]
@@ -332,12 +332,12 @@ async fn a_document_is_backed_up_deleted_and_restored_while_the_relay_runs() {
         assert!(writer.spread(1, Duration::from_mins(1)).await);
         assert!(said(&["backup", backup]).contains(answer));
     }
-    assert!(said(&["delete", "board"]).contains("has this document open"));
+    assert!(said(&["drop-copy", "board"]).contains("has this document open"));
     assert!(said(&["restore", backup]).starts_with("0 documents restored; 1 are there"));
     assert!(said(&["restore", backup, "other"]).contains("no document `other`"));
     assert!(said(&["restore", config.to_str().unwrap()]).contains("not a store"));
     drop(link);
-    until(|| said(&["delete", "board"]).starts_with("deleted")).await;
+    until(|| said(&["drop-copy", "board"]).starts_with("dropped")).await;
     assert!(said(&["restore", backup, "board"]).starts_with("1 documents restored"));
 
     let reader = board("board");

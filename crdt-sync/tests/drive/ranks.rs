@@ -169,6 +169,6 @@ async fn a_token_does_not_open_a_document_with_the_same_id_and_another_name() {
             code
         );
     }
-    config.kept().unwrap().remove(0).delete().unwrap();
+    config.kept().unwrap().remove(0).drop_copy().unwrap();
     assert!(!claims.exists());
 }

@@ -14,7 +14,8 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                   list                      lists id, size in bytes, time since the last change, and name
                   export DOCUMENT FILE      writes a document to a new file and its checksum to FILE.sha256, or to standard
                                             output if FILE is -
-                  delete DOCUMENT           deletes a document
+                  delete-for-good DOCUMENT  deletes a document so that nobody can bring it back, or use its name again
+                  drop-copy DOCUMENT        removes this store's copy, which a client, a peer or `restore` can bring back
                   check [DOCUMENT]          checks one document, or all, for damage
                   rescue DOCUMENT           sets a damaged document aside, and starts an empty one that peers fill
                   salvage DOCUMENT FILE     after that, adds the intact entries of the damaged FILE that no peer had
@@ -52,7 +53,7 @@ pub(crate) fn grammar() -> Command {
         .arg(config("config").long("config").allow_hyphen_values(true).global(true))
         .subcommand(Command::new("list"))
         .subcommand(Command::new("export").args([&document, &file]))
-        .subcommand(Command::new("delete").arg(&document))
+        .subcommands(["delete", "delete-for-good", "drop-copy"].map(|name| Command::new(name).arg(&document)))
         .subcommand(Command::new("rescue").arg(&document))
         .subcommand(Command::new("salvage").args([&document, &file]))
         .subcommand(Command::new("rebuild"))

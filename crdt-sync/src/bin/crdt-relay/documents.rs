@@ -17,6 +17,9 @@ pub(crate) type Outcome = Result<(), Box<dyn Error>>;
 
 const IN_USE: &str = "a relay has this document open; by default it closes it a minute after the last client has left";
 
+pub(crate) const WHICH_DELETION: &str = "say which deletion you mean: after `documents delete-for-good`, nobody can bring the \
+    document back; `documents drop-copy` removes only this store's copy, as before a restore";
+
 /// Prints one line for each document: id, bytes, how long ago it was changed, name.
 pub(crate) fn list(config: &RelayConfig) -> Outcome {
     for KeptDocument { id, bytes, changed, name, .. } in kept(config)? {
@@ -58,10 +61,15 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     Ok(())
 }
 
-/// Deletes a document.
-pub(crate) fn delete(config: &RelayConfig, called: &str) -> Outcome {
-    find(config, called)?.delete().map_err(|error| explained(&error))?;
-    say!("deleted; a client that still has the document can upload it again")?;
+pub(crate) fn delete_for_good(config: &RelayConfig, called: &str) -> Outcome {
+    find(config, called)?.delete_for_good().map_err(|error| explained(&error))?;
+    say!("deleted for good")?;
+    Ok(())
+}
+
+pub(crate) fn drop_copy(config: &RelayConfig, called: &str) -> Outcome {
+    find(config, called)?.drop_copy().map_err(|error| explained(&error))?;
+    say!("dropped; a client or a peer that still has the document can bring it back")?;
     Ok(())
 }
 

@@ -68,7 +68,9 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
     match command {
         "list" => documents::list(&config),
         "export" => documents::export(&config, word("document"), word("file")),
-        "delete" => documents::delete(&config, word("document")),
+        "delete" => Err(documents::WHICH_DELETION.into()),
+        "delete-for-good" => documents::delete_for_good(&config, word("document")),
+        "drop-copy" => documents::drop_copy(&config, word("document")),
         "check" => documents::check(&config, optional("document")),
         "rescue" => documents::rescue(&config, word("document")),
         "salvage" => documents::salvage(&config, word("document"), word("file")),

@@ -6,7 +6,7 @@
 //! The `Membership` is what this store remembers of the cluster, such as whether it still has all votes that it gave.
 //! A *seat* is the right to use a voter's id. A new store can take it over, which *replaces* the old one (`seats.rs`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ use crate::types::{Limits, ScopeId, StorageError};
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// A peer that has refused the catalog logs each attempt. It connects by itself when it has changed.
 const REFUSED_PAUSE: Duration = Duration::from_secs(30);
+/// How often to look for deletions that a command has made in the store.
+const COMMANDS_LOOK_EVERY: Duration = Duration::from_secs(2);
 /// A peer counts as down while an answer takes longer.
 const SILENCE: Duration = Duration::from_secs(2);
 
@@ -80,6 +82,7 @@ impl Cluster {
         }
 
         let _copying = Service::spawn(Arc::clone(self).run_tasks());
+        let _listing = Service::spawn(Arc::clone(self).list_deletions_by_command());
         let mut followed = BTreeMap::new();
         let mut logged_as_complete = None;
         loop {
@@ -145,6 +148,20 @@ impl Cluster {
             }
         });
         Ok(())
+    }
+
+    /// Has the peers told of each document that a command deletes for good. The command is another process, so only the
+    /// store shows that. It never returns.
+    async fn list_deletions_by_command(self: Arc<Self>) {
+        let mut listed = BTreeSet::new();
+        loop {
+            for document in self.documents.repository.run(Repository::deleted_by_command).await.unwrap_or_default() {
+                if listed.insert(document) {
+                    self.peers.progress.note_change(document);
+                }
+            }
+            sleep(COMMANDS_LOOK_EVERY).await;
+        }
     }
 
     /// Reads the catalog of the peer at `address`, and connects again whenever that ends. It never returns.

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use crdt_core::{Causal, Document};
 
 use super::content::{Content, Replay};
-use super::direct::{Direct, Reading, store_of};
+use super::direct::{Deletion, Direct, Reading, store_of};
 use super::entry::Entry;
 use super::files::{self, Files};
 use super::folder::at;
@@ -18,6 +18,7 @@ use super::{Listed, Stored, Trust};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::model::data_type;
+use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::stores::permissions::{create_folder, give_to_folder_owner};
 use crate::stores::redb::{RedbStorage, Rescued};
@@ -39,6 +40,7 @@ pub struct KeptDocument {
     pub changed: Option<SystemTime>,
     folder: PathBuf,
     postgres: Option<RelayPostgres>,
+    has_webhook: bool,
 }
 
 impl RelayConfig {
@@ -55,7 +57,11 @@ impl RelayConfig {
             let (bytes, changed) = size_and_time.unzip();
             let folder = self.data.clone();
             let postgres = self.postgres.clone();
-            kept.insert(id, KeptDocument { id, name, bytes: bytes.unwrap_or(0), changed, folder, postgres });
+            let has_webhook = self.webhook.is_some();
+            kept.insert(
+                id,
+                KeptDocument { id, name, bytes: bytes.unwrap_or(0), changed, folder, postgres, has_webhook },
+            );
         };
 
         for id in store.folder().map(files::list).transpose()?.unwrap_or_default() {
@@ -201,14 +207,24 @@ impl KeptDocument {
         Ok(added)
     }
 
-    /// Deletes the document from the data folder. A client that still has it and may write will upload it again, so
-    /// revoke the tokens first.
+    /// Deletes the document for good, as `DELETE` of the HTTP API does. No client can bring it back, its name can never be
+    /// used again, and peers delete it, too.
+    ///
+    /// # Errors
+    /// As for [`drop_copy`](Self::drop_copy).
+    pub fn delete_for_good(self) -> Result<(), StorageError> {
+        let due = self.has_webhook.then(|| WebhookPayload::deleted(self.id, self.name.clone()).encode());
+        self.store().delete(self.id, Deletion::ForGood { due })
+    }
+
+    /// Removes this store's copy of the document, to free its room or to restore it from a backup. A client or a peer that
+    /// still has the document brings it back.
     ///
     /// # Errors
     /// If a relay has the document open, or a file can't be deleted. Also if a reader of the store, such as a backup, keeps the
     /// bytes in the files for ten minutes. They go with the next deletion then.
-    pub fn delete(self) -> Result<(), StorageError> {
-        self.store().delete(self.id)
+    pub fn drop_copy(self) -> Result<(), StorageError> {
+        self.store().delete(self.id, Deletion::OfCopy)
     }
 
     fn store(&self) -> Box<dyn Direct> {

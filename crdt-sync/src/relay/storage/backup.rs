@@ -203,7 +203,7 @@ impl RelayConfig {
     }
 
     /// Adds the documents of a backup that the data folder lacks: all, or only the one with this name or id. The relay may run
-    /// meanwhile. Nothing is overwritten; to replace a document, [delete](super::KeptDocument::delete) it first.
+    /// meanwhile. Nothing is overwritten; to replace a document, [drop its copy](super::KeptDocument::drop_copy) first.
     ///
     /// Each restored document gets a new writer id. Clients and peers send it the edits that they have made since the backup.
     /// After a restore of all documents, a relay that votes alone goes on with the commits of the one that made the backup.
@@ -243,7 +243,7 @@ impl RelayConfig {
         };
         let found = revived()?;
         let count = found.len();
-        found.into_iter().try_for_each(super::KeptDocument::delete)?;
+        found.into_iter().try_for_each(super::KeptDocument::drop_copy)?;
         self.add_documents(&[], &tombstones, |_| unreachable!("there is no document to read"))?;
         // A client may have uploaded one before its tombstone was there.
         if revived()?.is_empty() { Ok(count) } else { Err(StorageFault::InUse.into()) }

@@ -93,6 +93,12 @@ impl Repository {
         })
     }
 
+    /// Lists the documents that a command has deleted for good, also while this relay ran.
+    pub(crate) fn deleted_by_command(&self) -> Result<Vec<ScopeId>, StorageError> {
+        let connection = file::connect(&file::path_in(self.folder()))?;
+        Ok(Tables::read(&connection)?.deleted_by_command()?)
+    }
+
     pub(crate) fn never_had(&self, document: ScopeId) -> bool {
         let was_dropped =
             || file::connect(&file::path_in(self.folder())).and_then(|open| Tables::read(&open)?.was_dropped(document));

@@ -41,8 +41,7 @@ pub(crate) trait Direct {
     /// What `f` changes takes effect only if it succeeds.
     fn change_with(&self, document: ScopeId, f: &mut dyn FnMut(&mut dyn Changing) -> Stored<()>) -> Outcome;
 
-    /// Leaves no tombstone.
-    fn delete(&self, document: ScopeId) -> Outcome;
+    fn delete(&self, document: ScopeId, deletion: Deletion) -> Outcome;
 
     /// Makes the store if there is none.
     fn open_to_add(&self) -> Outcome<Box<dyn Adding>>;
@@ -97,6 +96,13 @@ pub(crate) trait Adding {
     fn add_tombstones(&self, documents: &[ScopeId]) -> Outcome;
 
     fn add(&self, document: ScopeId, copy: Moved) -> Outcome<Added>;
+}
+
+pub(crate) enum Deletion {
+    /// It leaves no tombstone.
+    OfCopy,
+    /// `due` is the webhook about it.
+    ForGood { due: Option<Vec<u8>> },
 }
 
 pub(crate) enum Added {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::claims::Claims;
 use super::content::Replay;
-use super::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
+use super::direct::{Added, Adding, Changing, Deletion, Direct, Moved, Outcome, Reading};
 use super::files::Files;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{file, room};
@@ -169,20 +169,27 @@ impl Direct for Folder {
         self.write(|store| f(store))
     }
 
-    fn delete(&self, document: ScopeId) -> Outcome {
+    fn delete(&self, document: ScopeId, deletion: Deletion) -> Outcome {
         let files = Files::of(&self.folder, document);
         let had_file = files.is_unmigrated().then(|| RedbStorage::delete(&files.store)).transpose()?.is_some();
         if had_file && !self.path.exists() {
-            return Ok(files.delete_remains()?);
+            match deletion {
+                Deletion::OfCopy => return Ok(files.delete_remains()?),
+                // The tombstone needs a store.
+                Deletion::ForGood { .. } => drop(self.open_to_add()?),
+            }
         }
 
         let remove = |Moment { tables, path, .. }: &mut Moment<'_>| {
-            if had_file && matches!(tables.head(document), Ok(None)) {
-                return Ok(());
+            if !had_file || !matches!(tables.head(document), Ok(None)) {
+                tables.remove(document, path)?;
+                tables.set_claims(document, None)?;
+                tables.set_versions(document, None)?;
             }
-            tables.remove(document, path)?;
-            tables.set_claims(document, None)?;
-            tables.set_versions(document, None)?;
+            if let Deletion::ForGood { due } = &deletion {
+                upgrade(tables, path)?;
+                tables.tombstone(document, due.as_deref())?;
+            }
             tables.note_dropped(document)
         };
 
@@ -203,6 +210,11 @@ impl Direct for Folder {
     }
 }
 
+/// Gives a store of an earlier release the table of tombstones. Fails if a relay of that release runs on it.
+fn upgrade(store: &Tables<'_>, path: &Path) -> Stored<()> {
+    if store.is_upgraded()? { Ok(()) } else { file::lock(path).and_then(|_alone| store.upgrade()) }
+}
+
 struct Opened(Folder, file::Connected);
 
 impl Adding for Opened {
@@ -210,9 +222,7 @@ impl Adding for Opened {
         let Self(Folder { folder, path }, connection) = self;
         let add = || {
             let mut store = Tables::write(connection)?;
-            if !store.is_upgraded()? {
-                file::lock(path).and_then(|_alone| store.upgrade())?;
-            }
+            upgrade(&store, path)?;
             for &document in documents {
                 if !Files::of(folder, document).is_unmigrated() && matches!(store.head(document), Ok(None)) {
                     store.tombstone(document, None)?;

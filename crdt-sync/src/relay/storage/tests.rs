@@ -400,7 +400,7 @@ fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_att
         fs::rename(&files.store, &aside).unwrap();
     }
 
-    folder.config().kept().unwrap().into_iter().for_each(|kept| kept.delete().unwrap());
+    folder.config().kept().unwrap().into_iter().for_each(|kept| kept.drop_copy().unwrap());
     assert_eq!(open(&folder.repository(), 2).1, Loaded::default());
     assert!(super::files::list(&folder.0.path().join("migrated")).unwrap().is_empty());
 }
@@ -437,7 +437,7 @@ fn a_deleted_document_leaves_the_disk() {
     let (mut other, _) = open(&repository, 1);
     other.commit(&[edit(1, 9)]).unwrap();
     assert!(folder.file().with_extension("sqlite.reserve").exists());
-    folder.config().kept().unwrap().into_iter().find(|kept| kept.id == id(0)).unwrap().delete().unwrap();
+    folder.config().kept().unwrap().into_iter().find(|kept| kept.id == id(0)).unwrap().drop_copy().unwrap();
     other.commit(&[edit(2, 9)]).unwrap();
     let left = [folder.file(), folder.log()].map(|file| fs::read(file).unwrap()).concat();
     assert!(left.len() < 100_000 && !left.windows(30).any(|bytes| bytes == [77; 30]), "{}", left.len());

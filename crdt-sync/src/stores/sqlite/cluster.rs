@@ -2,7 +2,7 @@
 //! them, as it may lack documents.
 
 use super::rows::{seal, unseal};
-use super::tables::Tables;
+use super::tables::{Tables, blob};
 use crate::stores::log::Stored;
 use crate::types::ScopeId;
 
@@ -23,13 +23,25 @@ impl Tables<'_> {
         self.run("REPLACE INTO membership VALUES (1, ?)", &[&seal(&[], bytes)])
     }
 
-    /// A document was deleted here without a tombstone. It must neither be copied back, nor pass for one without a vote.
+    /// A command has deleted a document here. Without a tombstone, it must neither be copied back, nor pass for one without a
+    /// vote. With one, the relay has to tell its peers.
     pub(crate) fn note_dropped(&self, document: ScopeId) -> Stored<()> {
         if self.is_in_cluster()? {
             self.run("REPLACE INTO dropped VALUES (?)", &[&document.to_bytes()])
         } else {
             Ok(())
         }
+    }
+
+    /// Lists the documents that a command has deleted for good. The store must have a membership.
+    pub(crate) fn deleted_by_command(&self) -> Stored<Vec<ScopeId>> {
+        let mut found = Vec::new();
+        let sql = "SELECT document FROM dropped WHERE EXISTS (SELECT 1 FROM tombstones WHERE tombstones.document = dropped.document)";
+        self.query(sql, &[], &mut |row| {
+            found.extend(blob(row, 0).try_into().map(ScopeId::from_bytes));
+            Ok(())
+        })?;
+        Ok(found)
     }
 
     pub(crate) fn was_dropped(&self, document: ScopeId) -> Stored<bool> {

@@ -120,7 +120,7 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   // A peer that still has a document open would bring it back.
   await Promise.all(all.map((relay) => relay.kill()));
   await Promise.all([a.start(), b.start()]);
-  c.command("documents", "delete", "dropped");
+  c.command("documents", "drop-copy", "dropped");
   const deleted = await fetch(`${a.url.replace("ws", "http")}/v1/documents/gone`, { method: "DELETE", headers: { authorization: `Bearer ${ADMIN}` } });
   assert.ok(deleted.ok, await deleted.text());
   await c.start();

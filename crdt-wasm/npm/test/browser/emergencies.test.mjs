@@ -177,7 +177,7 @@ test("neither a command nor a start writes through a link in the data folder", a
       rmSync(name, { force: true });
       symlinkSync(target, name);
     }
-    for (const words of [["delete", "a"], ["restore", backup], ["check"]]) relay.documents(...words);
+    for (const words of [["drop-copy", "a"], ["restore", backup], ["check"]]) relay.documents(...words);
     assert.deepEqual(about(), before);
   }
   await relay.start();
@@ -189,7 +189,7 @@ test("a full disk is freed by HTTP and by command, again and again", async (cont
   const { relay, fill } = await onSmallDisk(context, `document_idle_seconds = 1\n${API}`);
   if (!relay) return context.skip("no tmpfs can be mounted");
   await relay.start();
-  for (const name of ["kept", "a", "b", "c", "d", "e"]) assert.equal(await put(relay, name, noise(300_000)), 200);
+  for (const name of ["kept", "a", "b", "c", "d", "e", "f", "g"]) assert.equal(await put(relay, name, noise(300_000)), 200);
   await relay.kill("SIGTERM");
   await relay.start();
 
@@ -205,12 +205,16 @@ test("a full disk is freed by HTTP and by command, again and again", async (cont
     assert.equal((await relay.delete(name)).status, 204, name);
   }
   await overflow();
-  done(relay.documents("delete", "c"));
+  done(relay.documents("drop-copy", "c"));
+  await overflow();
+  done(relay.documents("delete-for-good", "f"));
 
   await relay.kill();
   fill();
   assert.match(done(relay.documents("list")), /kept/);
-  done(relay.documents("delete", "d"));
+  done(relay.documents("drop-copy", "d"));
+  fill();
+  done(relay.documents("delete-for-good", "g"));
   fill();
   await relay.start();
   assert.equal((await relay.delete("e")).status, 204, "at a relay that started on a full disk");

@@ -126,10 +126,22 @@ for (const [store, start, startOther] of STORES) {
         const copy = crdt.createDoc({ schema, documentId: "a", initial: (await documents(relay, "export", "a", "-")).bytes });
         assert.equal(copy.root.map.get("key"), 1);
         assert.match((await documents(relay, "check")).text, /1 good, 0 damaged/);
-        assert.match((await documents(relay, "delete", "a")).text, /has this document open/);
+        for (const command of ["drop-copy", "delete-for-good"]) assert.match((await documents(relay, command, "a")).text, /has this document open/);
       });
-      await until(async () => (await documents(relay, "delete", "a")).status === 0 || sleep(200));
+      await until(async () => (await documents(relay, "drop-copy", "a")).status === 0 || sleep(200));
       assert.deepEqual([(await documents(relay, "list")).text, await visit(relay, "a")], ["", {}]);
+    });
+
+    test("a command deletes a document for good only if it says so", async (context) => {
+      const [relay] = await start(context, `document_idle_seconds = 0\n${API}`);
+      await visit(relay, "a", (doc) => put(doc, "key", 1));
+      await documents(relay, "backup", `${relay.config}.backup`);
+      const unclear = await documents(relay, "delete", "a");
+      assert.deepEqual([unclear.status, unclear.text.match(/delete-for-good|drop-copy/g)], [1, ["delete-for-good", "drop-copy"]]);
+      await until(async () => (await documents(relay, "delete-for-good", "a")).status === 0 || sleep(200));
+      assert.match((await documents(relay, "restore", `${relay.config}.backup`)).text, /^1 documents were deleted for good/);
+      const read = await fetch(`${relay.url.replace("ws", "http")}/v1/documents/a`, { headers: { authorization: `Bearer ${ADMIN}` } });
+      assert.deepEqual([read.status, (await documents(relay, "list")).text], [410, ""]);
     });
 
     test("a store that went back in time gets its later deletions from a backup", async (context) => {

@@ -1,8 +1,12 @@
 // What an operator is told by a relay, and what the commands and the manual's scripts do.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
 import { test } from "node:test";
 
-import { API, startApi } from "../browser/http.mjs";
+import { API, makeApi, startApi } from "../browser/http.mjs";
+import { peersOf } from "../browser/operator.mjs";
 import { sleep, until } from "../wait.mjs";
 import { enter, put } from "./help.mjs";
 
@@ -30,4 +34,23 @@ test("a refused version raises a warning, and the next saved one ends it", async
   assert.deepEqual(await save({ name: "first" }), { status: 200, warns: false });
   assert.deepEqual(await save({ name: "one name too many" }), { status: 413, warns: true });
   assert.deepEqual(await save({}), { status: 200, warns: false });
+});
+
+test("peers and the webhook hear of a deletion by command, while the relays run", async (context) => {
+  const heard = [];
+  const receiver = createServer(async (request, response) => [heard.push(await json(request)), response.end()]);
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  context.after(() => receiver.close());
+  const relays = await Promise.all([0, 1].map(() => makeApi(context, `document_idle_seconds = 0\n${API}`)));
+  const [relay, peer] = relays;
+  relay.configure(`[webhook]\nurl = "http://127.0.0.1:${receiver.address().port}/"\nsecrets = "whsec_${btoa("a key that signs only in this test")}"\n`);
+  for (const each of relays) each.configure(peersOf(relays));
+  await Promise.all(relays.map((each) => each.start()));
+  await until(async () => (await relay.count("a")).status === 200);
+  await until(async () => (await peer.names()).includes("a") || sleep(50));
+
+  await until(() => relay.documents("delete-for-good", "a").status === 0 || sleep(200));
+  await until(async () => (await peer.names()).length === 0 || sleep(50));
+  assert.equal((await peer.get("a")).status, 410);
+  await until(() => heard.some(({ type, data }) => type === "document.deleted" && data.name === "a") || sleep(50));
 });

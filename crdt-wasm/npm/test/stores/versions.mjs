@@ -149,7 +149,7 @@ export function testVersions(start, startOther) {
 
     await other.kill("SIGTERM");
     assert.deepEqual([isStored(relay, "kept"), isStored(other, "kept")], [true, true]);
-    await Promise.all([ask(relay, "DELETE a"), documents(other, "delete", "a")]);
+    await Promise.all([ask(relay, "DELETE a"), documents(other, "drop-copy", "a")]);
     assert.deepEqual([isStored(relay, "kept"), isStored(other, "kept"), (await ask(relay, "GET a/versions")).status], [false, false, 410]);
   });
 
@@ -214,7 +214,7 @@ export function testVersions(start, startOther) {
     await relay.kill("SIGTERM");
     assert.match((await documents(relay, "check")).text, /saved versions/);
     assert.match((await documents(relay, "backup", `${relay.config}.backup`)).text, /lacks the versions of 1/);
-    await documents(relay, "delete", "a");
+    await documents(relay, "drop-copy", "a");
     assert.match((await documents(relay, "restore", `${relay.config}.backup`)).text, /^1 documents restored/);
     await relay.start();
     await assert.rejects(relayVersions(createDoc({ schema, documentId: "a" }), { url: relay.url }).list(), { code: "BAD_BYTES" });

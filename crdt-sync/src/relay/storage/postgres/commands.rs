@@ -8,7 +8,7 @@ use super::{Database, Postgres, Remains, Tables, Tenure};
 use crate::relay::config::RelayPostgres;
 use crate::relay::storage::admin::replayed;
 use crate::relay::storage::content::Replay;
-use crate::relay::storage::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
+use crate::relay::storage::direct::{Added, Adding, Changing, Deletion, Direct, Moved, Outcome, Reading};
 use crate::relay::storage::repository::DATABASE;
 use crate::relay::storage::{Catalog as _, Each, EntryLog as _, Listed, Stored, Trust, WriteMetadata, wait};
 use crate::types::{ScopeId, StorageFault};
@@ -134,8 +134,12 @@ impl Direct for RelayPostgres {
         Ok(tenure.replace(entries, if session.drops_claims { None } else { session.claims(document)? })?)
     }
 
-    fn delete(&self, document: ScopeId) -> Outcome {
-        Ok(self.backend()?.own(document)?.delete()?)
+    fn delete(&self, document: ScopeId, deletion: Deletion) -> Outcome {
+        let tenure = self.backend()?.own(document)?;
+        match deletion {
+            Deletion::OfCopy => Ok(tenure.delete()?),
+            Deletion::ForGood { due } => Ok(wait(|done| tenure.backend.tombstone(document, due, done))?),
+        }
     }
 
     fn open_to_add(&self) -> Outcome<Box<dyn Adding>> {
