@@ -515,6 +515,49 @@ fn a_backup_without_a_store_fails_and_that_of_a_new_relay_does_not() {
     assert!(done(&backup).starts_with("0 documents"));
 }
 
+/// `check` said "0 good, 0 damaged" of a volume that was not mounted.
+#[test]
+fn no_command_takes_a_missing_store_for_an_empty_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = configure(folder.path(), "");
+    std::fs::create_dir(folder.path().join("kept")).unwrap();
+    for words in [&["list"][..], &["check"], &["rebuild"], &["export", "board", "-"], &["backup", "-"]] {
+        let output = call(&[&["documents"], words, &["--config", config.to_str().unwrap()]].concat());
+        assert!(!output.status.success() && output.stdout.is_empty(), "{words:?}: {output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("no store"), "{words:?}: {output:?}");
+    }
+}
+
+/// `backup -` made a file of that name, and wrote its report to where the backup was expected.
+#[tokio::test]
+async fn a_backup_passes_through_a_pipe_and_leaves_no_file() {
+    let [from, to, scratch] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [from_config, to_config] = [&from, &to].map(|folder| configure(folder.path(), ""));
+    let program = Program::start(&from_config);
+    let writer = board("board");
+    writer.edit(|board| board.notes().entry("note").write("kept")).await.unwrap();
+    let _link = websocket::connect(&writer, program.address.clone());
+    assert!(writer.spread(1, Duration::from_mins(1)).await);
+
+    let command = |name: &str, config: &Path| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_crdt-relay"));
+        command
+            .args(["documents", name, "-", "--config"])
+            .arg(config)
+            .current_dir(&scratch)
+            .env("TMPDIR", scratch.path());
+        command
+    };
+    let mut backup = command("backup", &from_config).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    let restored = command("restore", &to_config).stdin(backup.stdout.take().unwrap()).output().unwrap();
+    assert!(backup.wait().unwrap().success());
+    assert!(String::from_utf8_lossy(&restored.stdout).contains("1 documents restored"), "{restored:?}");
+
+    let unread = std::io::pipe().unwrap().1;
+    assert!(!command("backup", &from_config).stdout(unread).output().unwrap().status.success());
+    assert_eq!(std::fs::read_dir(&scratch).unwrap().count(), 0);
+}
+
 #[test]
 fn an_invalid_handshake_gets_the_answer_of_rfc_6455() {
     let folder = tempfile::tempdir().unwrap();
@@ -541,15 +584,17 @@ fn variables_and_the_file_below_them_may_spell_a_setting_in_any_way() {
     assert!(output.status.success(), "{output:?}");
 }
 
-#[test]
-fn misuse_prints_the_usage_and_a_name_may_begin_with_a_hyphen() {
+#[tokio::test]
+async fn misuse_prints_the_usage_and_a_name_may_begin_with_a_hyphen() {
     let usage = done(&["--help"]);
     for wrong in ["--nope", "a b", "--check a b", "-h a", "a documents list", "documents", "documents export a"] {
         let Output { status, stdout, stderr } = call(&Vec::from_iter(wrong.split(' ')));
         assert_eq!((status.code(), &stdout[..], &stderr[..]), (Some(2), &b""[..], usage.as_bytes()), "{wrong}");
     }
     let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir(folder.path().join("kept")).unwrap();
+    let running = relay::relay(&folder.path().join("kept"), "").await;
+    let guest = running.relay.document("another").await.unwrap();
+    guest.node().edit(|document| document.register("note").write("makes the store")).await.unwrap();
     let output = call(&["documents", "export", "-h", "-", "--config", configure(folder.path(), "").to_str().unwrap()]);
     assert!(String::from_utf8_lossy(&output.stderr).contains("no document `-h`"), "{output:?}");
 }

@@ -12,8 +12,7 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                                             makes this data folder that of the voter ID, which is gone for good
        crdt-relay documents COMMAND … [--config CONFIG.toml]
                   list                      lists id, size in bytes, time since the last change, and name
-                  export DOCUMENT FILE      writes a document to a new file and its checksum to FILE.sha256, or to standard
-                                            output if FILE is -
+                  export DOCUMENT FILE      writes a document to a new file and its checksum to FILE.sha256
                   delete-for-good DOCUMENT  deletes a document so that nobody can bring it back, or use its name again
                   drop-copy DOCUMENT        removes this store's copy, which a client, a peer or `restore` can bring back
                   check [DOCUMENT]          checks one document, or all, for damage
@@ -26,7 +25,7 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                                             adds one of them under another name
                   restore FILE --deletions  deletes for good what was deleted for good when the backup was made
 
-DOCUMENT is the name or the id of a document.
+DOCUMENT is the name or the id of a document. The FILE - is the standard input or output.
 
 Without CONFIG.toml, the relay listens on 127.0.0.1:8787, stores documents in ./crdt-relay-data, and accepts every
 client on this computer.

@@ -11,6 +11,7 @@ use crdt_sync::relay::{BackedUp, KeptDocument, Rebuilt, RelayConfig, Restored};
 use crdt_sync::{Rescued, StorageError, StorageFault};
 use ring::digest::{SHA256, digest};
 
+use crate::file::FileArgument;
 use crate::output::say;
 
 pub(crate) type Outcome = Result<(), Box<dyn Error>>;
@@ -32,25 +33,26 @@ pub(crate) fn list(config: &RelayConfig) -> Outcome {
 
 /// Writes the document with the name or id `called` to the new file `to`, with its checksum beside it. If `to` is `-`,
 /// it writes only the document, to the standard output.
-pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
+pub(crate) fn export(config: &RelayConfig, called: &str, to: &FileArgument) -> Outcome {
     let bytes = find(config, called)?.export().map_err(|error| match error {
         NodeError::Store(error) => explained(&error),
         error => error.to_string(),
     })?;
-    if to == "-" {
-        return Ok(std::io::stdout().write_all(&bytes)?);
-    }
+    let FileArgument::Path(path) = to else {
+        std::io::stdout().write_all(&bytes)?;
+        return Ok(std::io::stdout().flush()?);
+    };
 
     // Only the owner may read the exported data.
     let mut options = std::fs::File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let file = options.write(true).create_new(true).open(to);
+    let file = options.write(true).create_new(true).open(path);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
 
     // The export has no room for a checksum, so that goes into a second file, as the line that `sha256sum -c` reads.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-    let name = Path::new(to).file_name().unwrap_or_default().display();
+    let name = path.file_name().unwrap_or_default().display();
     let sum_path = format!("{to}.sha256");
     // Remove an old checksum file and do not overwrite it, as it could be a link to any file of the system.
     let _ = std::fs::remove_file(&sum_path);
@@ -126,26 +128,28 @@ pub(crate) fn rescue(config: &RelayConfig, called: &str) -> Outcome {
 }
 
 /// Adds the intact entries of the damaged file that the document still lacks.
-pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outcome {
-    say!("{} entries added", find(config, called)?.salvage(damaged.as_ref()).map_err(|error| explained(&error))?)?;
+pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &FileArgument) -> Outcome {
+    let document = find(config, called)?;
+    let added = damaged.read_with(|path| document.salvage(path))?.map_err(|error| explained(&error))?;
+    say!("{added} entries added")?;
     Ok(())
 }
 
 /// Writes a backup to the new file `to`, and prints what it holds. If damaged documents or versions were left out, it
 /// keeps the file but fails, so that scripts notice.
-pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
-    if Path::new(to).exists() {
+pub(crate) fn backup(config: &RelayConfig, to: &FileArgument) -> Outcome {
+    if matches!(to, FileArgument::Path(path) if path.exists()) {
         return Err(format!("{to} already exists, and a backup overwrites no file: choose another name").into());
     }
 
-    let BackedUp { written, left_out, damaged_versions, .. } = config.backup_intact(to)?;
-    say!("{written} documents written to {to}")?;
+    let BackedUp { written, left_out, damaged_versions, .. } = to.write_with(|path| config.backup_intact(path))??;
+    to.report(format_args!("{written} documents written to {to}"))?;
     for (id, error) in &left_out {
-        say!("{id} was left out: {error}")?;
+        to.report(format_args!("{id} was left out: {error}"))?;
     }
 
     for id in &damaged_versions {
-        say!("the versions of {id} were left out, as they are damaged")?;
+        to.report(format_args!("the versions of {id} were left out, as they are damaged"))?;
     }
 
     match (left_out.len(), damaged_versions.len()) {
@@ -157,9 +161,9 @@ pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
 
 /// Restores the documents of the backup `from` that the store lacks: all, or the one `called` so. It prints the counts,
 /// and advice if it has had to create the data folder.
-pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {
+pub(crate) fn restore(config: &RelayConfig, from: &FileArgument, called: Option<&str>) -> Outcome {
     let is_new = !config.data.exists();
-    let Restored { added, present, deleted, .. } = config.restore(from, called)?;
+    let Restored { added, present, deleted, .. } = from.read_with(|path| config.restore(path, called))??;
     if is_new && belongs_to_root(&config.data) {
         let folder = config.data.display();
         say!("the new data folder belongs to root; if the relay runs as another user, run `chown -R USER {folder}`")?;
@@ -176,12 +180,13 @@ pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) ->
     Ok(())
 }
 
-pub(crate) fn restore_deletions(config: &RelayConfig, from: &str) -> Outcome {
-    Ok(say!("{} documents deleted for good", config.restore_deletions(from).map_err(|error| explained(&error))?)?)
+pub(crate) fn restore_deletions(config: &RelayConfig, from: &FileArgument) -> Outcome {
+    let deleted = from.read_with(|path| config.restore_deletions(path))?.map_err(|error| explained(&error))?;
+    Ok(say!("{deleted} documents deleted for good")?)
 }
 
-pub(crate) fn restore_as(config: &RelayConfig, from: &str, called: &str, name: &str) -> Outcome {
-    match config.restore_as(from, called, name)? {
+pub(crate) fn restore_as(config: &RelayConfig, from: &FileArgument, called: &str, name: &str) -> Outcome {
+    match from.read_with(|path| config.restore_as(path, called, name))?? {
         Restored { present: 1.., .. } => Err(format!("there is a document `{name}` already").into()),
         Restored { deleted: 1.., .. } => Err(format!("`{name}` was deleted for good: choose another name").into()),
         _ => Ok(say!("`{called}` restored as `{name}`")?),

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod documents;
+mod file;
 mod log;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod memory;
@@ -21,6 +22,7 @@ use tokio::net::TcpListener;
 use tracing::{error, info, warn};
 
 use self::arguments::USAGE;
+use self::file::FileArgument;
 use self::output::say;
 use self::signals::{Signal, Signals};
 
@@ -65,20 +67,27 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
     let config = read(path(given, "config"))?;
     let optional = |name| given.get_one::<String>(name).map(String::as_str);
     let word = |name| optional(name).expect("the grammar requires it");
+    let file = || FileArgument::parse(word("file"));
+
+    // Only these two begin a store. Any other command would take the wrong place for an empty one.
+    if !matches!(command, "restore" | "replace") {
+        config.require_store()?;
+    }
+
     match command {
         "list" => documents::list(&config),
-        "export" => documents::export(&config, word("document"), word("file")),
+        "export" => documents::export(&config, word("document"), &file()),
         "delete" => Err(documents::WHICH_DELETION.into()),
         "delete-for-good" => documents::delete_for_good(&config, word("document")),
         "drop-copy" => documents::drop_copy(&config, word("document")),
         "check" => documents::check(&config, optional("document")),
         "rescue" => documents::rescue(&config, word("document")),
-        "salvage" => documents::salvage(&config, word("document"), word("file")),
-        "backup" => documents::backup(&config, word("file")),
-        "restore" if given.get_flag("deletions") => documents::restore_deletions(&config, word("file")),
+        "salvage" => documents::salvage(&config, word("document"), &file()),
+        "backup" => documents::backup(&config, &file()),
+        "restore" if given.get_flag("deletions") => documents::restore_deletions(&config, &file()),
         "restore" => match optional("as") {
-            Some(name) => documents::restore_as(&config, word("file"), word("document"), name),
-            None => documents::restore(&config, word("file"), optional("document")),
+            Some(name) => documents::restore_as(&config, &file(), word("document"), name),
+            None => documents::restore(&config, &file(), optional("document")),
         },
         "replace" => replace_voter(&config, word("voter")),
         "rebuild" => documents::rebuild(&config),

@@ -116,6 +116,21 @@ fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<St
 }
 
 impl RelayConfig {
+    /// Checks that this configuration names a store that exists. A relay makes its store when it first needs it.
+    ///
+    /// # Errors
+    /// If there is none, or it is lost.
+    pub fn require_store(&self) -> Result<(), StorageError> {
+        let store = self.store();
+        let has_older_files = |folder| files::list(folder).is_ok_and(|documents| !documents.is_empty());
+        if !store.exists()? && !store.folder().is_some_and(has_older_files) {
+            let why = "there is no store: check `data` or `postgres.url`, also in the relay's environment, \
+                       and that the volume is mounted";
+            return Err(at(store.path())(io::Error::new(io::ErrorKind::NotFound, why)));
+        }
+        Ok(())
+    }
+
     /// Writes all documents to a new file, and returns their number. The relay may run meanwhile. The backup has every edit that
     /// was acknowledged before the call. The file appears under its name only when it is complete.
     ///
@@ -145,12 +160,7 @@ impl RelayConfig {
             return Err(at(to)(io::Error::new(io::ErrorKind::AlreadyExists, "a backup overwrites no file")));
         }
         // An empty backup of the wrong place would pass for a good one, and scripts then delete the older backups.
-        let has_older_files = |folder| files::list(folder).is_ok_and(|documents| !documents.is_empty());
-        if !store.exists()? && !store.folder().is_some_and(has_older_files) {
-            let why = "there is no store to back up: check `data` or `postgres.url`, also in the relay's environment, \
-                       and that the volume is mounted";
-            return Err(at(store.path())(io::Error::new(io::ErrorKind::NotFound, why)));
-        }
+        self.require_store()?;
 
         let made = file::make(to, &self.data, |connection| {
             let mut backup = Tables::write(connection)?;
@@ -320,8 +330,9 @@ impl RelayConfig {
     /// Checks the parts of the store that all documents share. [`KeptDocument::check`](super::KeptDocument::check) checks the rest.
     ///
     /// # Errors
-    /// If they are damaged, or can't be read.
+    /// If there is no store, or they are damaged or can't be read.
     pub fn check_store(&self) -> Result<(), StorageError> {
+        self.require_store()?;
         let store = self.store();
         if store.exists()? { store.check_newest().and_then(|()| store.check_shared()) } else { Ok(()) }
     }
