@@ -1,14 +1,21 @@
 // What an operator is told by a relay, and what the commands and the manual's scripts do.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
+import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
-import { test } from "node:test";
+import { after, test } from "node:test";
 
 import { API, makeApi, startApi } from "../browser/http.mjs";
 import { peersOf } from "../browser/operator.mjs";
 import { sleep, until } from "../wait.mjs";
 import { enter, put } from "./help.mjs";
+import { startPostgres, tableOf } from "./postgres.mjs";
+
+const postgres = await startPostgres();
+after(postgres.stop);
 
 test("a client whose document is erased or deleted is not told that the store has failed", async (context) => {
   const relay = await startApi(context, `${API}[versions]\n`);
@@ -54,3 +61,34 @@ test("peers and the webhook hear of a deletion by command, while the relays run"
   assert.equal((await peer.get("a")).status, 410);
   await until(() => heard.some(({ type, data }) => type === "document.deleted" && data.name === "a") || sleep(50));
 });
+
+const SECRET = "5b1a48c2a6e4d8f0b2c4e6a83f9c0d7e5b1a48c2";
+const WAYS_TO_CONFIGURE = {
+  "only a file": () => ({}),
+  "the data folder in a variable": (relay) => ({ env: { CRDT_RELAY__DATA: relay.file("elsewhere") } }),
+  "a secret in a variable": () => ({ lines: '[signed_tokens]\nalgorithm = "HS256"\n', env: { CRDT_RELAY__SIGNED_TOKENS__SECRET: SECRET } }),
+  "the database in the file": () => ({ lines: tableOf(postgres.create().url) }),
+  "the database in a variable": () => ({ env: { CRDT_RELAY__POSTGRES__URL: postgres.create().url } }),
+};
+
+for (const [way, settingsOf] of Object.entries(WAYS_TO_CONFIGURE)) {
+  test(`the manual's nightly script restores its backup into a scratch folder, with ${way}`, async (context) => {
+    const relay = await makeApi(context);
+    const { lines = "", env } = settingsOf(relay);
+    relay.configure(lines);
+    Object.assign(relay.env, env);
+    await relay.start();
+    assert.equal((await relay.count("a")).status, 200);
+
+    const [programs, backups] = ["programs", "backups"].map(relay.file);
+    mkdirSync(programs);
+    symlinkSync(resolve(relay.program), `${programs}/crdt-relay`);
+    const page = readFileSync(new URL("../../../../docs/operation/backups.md", import.meta.url), "utf8");
+    const [script] = page.match(/#!\/bin\/sh.*?(?=```)/s);
+    const adapted = script.replaceAll("/var/backups/crdt-relay", backups).replaceAll("/etc/crdt-relay/relay.toml", relay.config);
+    const { status, stdout, stderr } = spawnSync("sh", ["-c", adapted], { env: { ...relay.env, PATH: `${programs}:${process.env.PATH}` }, encoding: "utf8" });
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /^1 documents written.*\n1 documents restored; 0 are there already.*\n1 good, 0 damaged/s);
+    assert.match(readdirSync(backups).join(), /^[\d-]+\.backup$/);
+  });
+}
