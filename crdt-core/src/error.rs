@@ -52,6 +52,13 @@ pub enum EditError {
     NotJson,
     /// A commit would overwrite a value that [does not fit its type](crate::Mismatch), and so looks absent. Clear it first.
     Mismatch,
+    /// A key or value of a `Custom` type does not read back as an equal one, so no replica could read it. Correct the serde
+    /// attributes of the type.
+    Unreadable {
+        /// The name of the type, and serde's message. It is empty in an error that was deserialized.
+        #[cfg_attr(feature = "serde", serde(skip))]
+        reason: &'static str,
+    },
 }
 
 impl fmt::Display for EditError {
@@ -71,6 +78,9 @@ impl fmt::Display for EditError {
             EditError::NoSuchNode => f.write_str("node or its parent does not exist: it may have been removed"),
             EditError::NotJson => f.write_str("expected JSON without bytes, and an object at the root"),
             EditError::Mismatch => f.write_str("the place holds a value of another type: update this program"),
+            EditError::Unreadable { reason } => {
+                write!(f, "value does not read back as it was written, so correct its serde attributes: {reason}")
+            }
             EditError::Cycle => f.write_str("node cannot be moved below itself"),
             EditError::Red => f.write_str("red data is strongly consistent: write it in a commit"),
         }

@@ -176,7 +176,7 @@ pub mod undo {
 
 /// The elements of sets, the values of registers and the keys of maps; see also [`Value`].
 pub mod values {
-    pub use crate::value::{Element, Fields, Float};
+    pub use crate::value::{Element, Fields, Float, Unreadable};
 }
 
 // For crdt-sync and for bindings to other languages.
@@ -296,7 +296,7 @@ pub use {
     types::set::RwSet,
     types::tree::{DocumentTree, Forest},
     types::{Anchor, Json, Red, Side},
-    value::{Element, Fields, Float},
+    value::{Element, Fields, Float, Unreadable},
     versions::{Archive, ArchiveFull, Authors, Retention, Version},
     visibility::{Conflict, ConflictKind, ConflictWatch, Sender},
 };

@@ -4,6 +4,7 @@ mod address;
 pub(crate) mod convert;
 #[cfg(feature = "serde")]
 pub(crate) mod number;
+mod unreadable;
 
 use core::cmp::Ordering;
 use core::fmt;
@@ -20,6 +21,7 @@ use crate::codec::{
 
 mod fields;
 pub use fields::Fields;
+pub use unreadable::Unreadable;
 
 /// A plain value whose type is known only at run time. [`Document`](crate::Document), browsers and relays work with
 /// these.
@@ -158,6 +160,10 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// sorting when they are encoded.
     const ORDERED_AS_VALUES: bool = false;
 
+    /// Whether it is or holds a `Custom` type, whose stored values may need [`recover`](Self::recover).
+    #[doc(hidden)]
+    const MAY_BE_UNREADABLE: bool = false;
+
     /// Converts the element to the value that it is encoded as.
     fn to_value(&self) -> Value;
 
@@ -173,6 +179,26 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// if the type knows its size.
     fn weigh(&self, levels: usize) -> Option<usize> {
         weigh_value(&self.to_value(), levels)
+    }
+
+    /// Checks that the element reads back from its encoding as an equal one, which is encoded alike. `is_in_struct` says
+    /// whether it lies within a [struct](crate::fields), as a `Custom` type is encoded differently there.
+    ///
+    /// An edit calls this for each new key and value. The default accepts all, so override it if your type holds other
+    /// elements.
+    ///
+    /// # Errors
+    /// If no replica could read the element as it is.
+    #[inline]
+    fn check_readable(&self, _is_in_struct: bool) -> Result<(), Unreadable> {
+        Ok(())
+    }
+
+    /// Finds the element that is encoded as this value outside of structs, even if it does not read back. Releases up to
+    /// `90405b14` have stored such elements. After `None`, the caller tries [`from_value`](Self::from_value).
+    #[doc(hidden)]
+    fn recover(_value: &Value) -> Option<Self> {
+        None
     }
 
     /// Like [`from_value`](Self::from_value), but it takes other spellings, such as `2` for a float.
@@ -200,8 +226,14 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         // A type that is ordered as its values has one value for each element.
         let is_checked = !Self::ORDERED_AS_VALUES && !cfg!(crdt_small) && from.typing == crate::codec::Typing::Exact;
+        // A struct keeps what its fields cannot read. Outside of one, such a value would make all data unreadable.
+        let recovers = Self::MAY_BE_UNREADABLE && from.typing == crate::codec::Typing::Unchecked && !from.is_single;
         let mut items = Vec::new();
         from.values(count, tag, &mut |value| {
+            if recovers {
+                items.push(Self::recover(&value).or_else(|| Self::from_value(value))?);
+                return Some(());
+            }
             let given = is_checked.then(|| value.clone());
             items.push(Self::from_value(value).filter(|item| given.is_none_or(|given| item.to_value() == given))?);
             Some(())
@@ -400,6 +432,17 @@ impl<const N: usize> Element for [u8; N] {
 /// `None` becomes [`Value::Null`], and `Some(x)` becomes x. If x could be mistaken for `None`, it is wrapped in a list
 /// of one element. This is so if x is null, or null within lists of one element.
 impl<T: Element> Element for Option<T> {
+    const MAY_BE_UNREADABLE: bool = T::MAY_BE_UNREADABLE;
+
+    #[inline]
+    fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
+        self.as_ref().map_or(Ok(()), |item| item.check_readable(is_in_struct))
+    }
+
+    fn recover(value: &Value) -> Option<Self> {
+        if *value == Value::Null { None } else { T::recover(&unwrap_some(value.clone())).map(Some) }
+    }
+
     fn to_value(&self) -> Value {
         self.as_ref().map_or(Value::Null, |item| wrap_some(item.to_value()))
     }
@@ -474,6 +517,19 @@ macro_rules! tuples {
         /// Encoded as a list.
         impl<$($name: Element),+> Element for ($($name,)+) {
             const ORDERED_AS_VALUES: bool = $($name::ORDERED_AS_VALUES)&&+;
+            const MAY_BE_UNREADABLE: bool = $($name::MAY_BE_UNREADABLE)||+;
+
+            #[inline]
+            fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
+                $(self.$at.check_readable(is_in_struct)?;)+
+                Ok(())
+            }
+
+            fn recover(value: &Value) -> Option<Self> {
+                let Value::List(items) = value else { return None };
+                let items: &[Value; $count] = items[..].try_into().ok()?;
+                Some(($($name::recover(&items[$at]).or_else(|| $name::from_value(items[$at].clone()))?,)+))
+            }
 
             fn to_value(&self) -> Value {
                 Value::List([$(self.$at.to_value()),+].into())

@@ -17,6 +17,8 @@ pub struct ConvertError {
     /// That part, if it was being read.
     pub value: Option<Value>,
     pub(crate) why: String,
+    /// The field that a struct needs, if its absence is the reason.
+    pub(crate) missing_field: Option<&'static str>,
 }
 
 impl ConvertError {
@@ -29,7 +31,7 @@ impl ConvertError {
 
 impl From<PlainError> for ConvertError {
     fn from(mut error: PlainError) -> Self {
-        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string() }
+        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string(), missing_field: None }
     }
 }
 
@@ -49,12 +51,16 @@ impl core::error::Error for ConvertError {}
 
 impl serde::ser::Error for ConvertError {
     fn custom<T: fmt::Display>(message: T) -> Self {
-        Self { path: Vec::new(), value: None, why: message.to_string() }
+        Self { path: Vec::new(), value: None, why: message.to_string(), missing_field: None }
     }
 }
 
 impl serde::de::Error for ConvertError {
     fn custom<T: fmt::Display>(message: T) -> Self {
         serde::ser::Error::custom(message)
+    }
+
+    fn missing_field(field: &'static str) -> Self {
+        Self { missing_field: Some(field), ..serde::de::Error::custom(format_args!("missing field `{field}`")) }
     }
 }

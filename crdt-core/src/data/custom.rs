@@ -1,14 +1,19 @@
 //! User types as elements.
 
+use core::any::type_name;
 use core::fmt::Debug;
 use core::hash::Hash;
+
+use alloc::format;
+use alloc::string::ToString as _;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{Element, Value};
+use crate::{Element, Unreadable, Value};
 
 pub(crate) mod read;
+mod recover;
 pub(crate) mod spell;
 
 /// Lets sets, registers and map keys hold a type of your own. After deriving serde's traits, this takes one line.
@@ -55,13 +60,22 @@ pub(crate) mod spell;
 ///
 /// # What the type must guarantee
 ///
-/// `Eq`, `Ord` and `Hash` agree, equal values are encoded alike, and every value reads back as an equal one. Types with
-/// derived traits guarantee all of this, with these exceptions:
+/// `Eq`, `Ord` and `Hash` agree, and equal values are encoded alike. Derived traits guarantee that.
 ///
-/// - A float type that distinguishes 0 from −0, or one NaN from another, loses the difference. Store its bits instead.
-/// - An `Option<Option<T>>`, a `u128` or a map whose keys are not texts cannot be read back from *inside* a flattened
-///   field, or an untagged or internally tagged enum. The same is true of JSON.
-/// - A value that is nested deeper than 64 levels or longer than 512 KiB is refused when it is written.
+/// # What an edit refuses
+///
+/// An edit reads each new value back, and fails with [`EditError::Unreadable`](crate::EditError::Unreadable) unless that
+/// gives an equal one. These are the usual causes:
+///
+/// - A field has `skip_serializing_if` without `default`, or `skip`, or is renamed in only one direction.
+/// - An earlier variant of an untagged enum takes the value, too.
+/// - A float type distinguishes 0 from −0, or one NaN from another. Store its bits instead.
+/// - An `Option<Option<T>>`, a `u128` or a map whose keys are not texts lies *inside* a flattened field, or an untagged
+///   or internally tagged enum. JSON cannot read these back either.
+///
+/// It also refuses a value that is nested deeper than 64 levels or longer than 512 KiB.
+///
+/// # Changing the type
 ///
 /// In a field of a [struct](crate::fields), the type can change: stored values stay as they are, and are read as serde reads them.
 /// Elsewhere, mark a new field `#[serde(default, skip_serializing_if = "…")]`, or old values are refused.
@@ -80,6 +94,8 @@ pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 's
 }
 
 impl<T: Custom> Element for T {
+    const MAY_BE_UNREADABLE: bool = true;
+
     /// # Panics
     /// If the type's own `Serialize` returns an error for this value. Derived implementations never do.
     fn to_value(&self) -> Value {
@@ -94,6 +110,22 @@ impl<T: Custom> Element for T {
 
     fn from_value(value: Value) -> Option<Self> {
         Self::deserialize(read::Read(value)).ok()
+    }
+
+    fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
+        let encode = if is_in_struct { Self::to_value } else { Self::to_released_value };
+        let value = encode(self);
+        let fault = match Self::deserialize(read::Read(value.clone())) {
+            Err(error) => error.to_string(),
+            Ok(read) if read != *self => "it reads as another value, as after `skip` or in an untagged enum".into(),
+            Ok(read) if encode(&read) != value => "equal values are encoded differently, as with a `HashSet`".into(),
+            Ok(_) => return Ok(()),
+        };
+        Err(Unreadable { value, reason: format!("{}: {fault}", type_name::<T>()) })
+    }
+
+    fn recover(value: &Value) -> Option<Self> {
+        recover::element_encoded_as(value)
     }
 }
 

@@ -25,7 +25,7 @@ impl Elements {
     pub(crate) fn of<T: Element>() -> Self {
         // `Value` holds anything. `&'static str` is exempt, as no value converts to it and all would be refused.
         let is_any = [TypeId::of::<Value>(), TypeId::of::<&str>()].contains(&TypeId::of::<T>());
-        if is_any { Self::ANY } else { Self(Some(|value| Some(element::<T>(value)?.to_value()))) }
+        if is_any { Self::ANY } else { Self(Some(spelled_as::<T>)) }
     }
 
     /// Wraps a conversion for a type that is no [`Element`].
@@ -69,4 +69,11 @@ impl Elements {
             _ => self.spelled(data),
         }
     }
+}
+
+/// Converts a value to the spelling of `T`. One that would not read back in that spelling does not fit.
+fn spelled_as<T: Element>(value: &Value) -> Option<Value> {
+    let element = element::<T>(value)?;
+    element.check_readable(true).ok()?;
+    Some(element.to_value())
 }

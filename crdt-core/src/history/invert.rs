@@ -245,7 +245,7 @@ impl<S: DotStore> Recorder<'_, S> {
                     .ask(&mut entry, self.store(), None)
                     .replaced
                     .ok_or(EditError::Overflow)?;
-                self.put(entry);
+                self.put_copy(entry);
                 self.retire_set(&replaced);
                 done += 1;
             } else {
@@ -269,13 +269,13 @@ impl<S: DotStore> Recorder<'_, S> {
                     for part in [0, label, -label] {
                         let mut entry = entry.clone();
                         Label(part).ask(&mut entry, self.store(), None);
-                        self.put(entry);
+                        self.put_copy(entry);
                     }
                 }
 
                 let len = S::span(&entry);
                 copies.note(DotRun::known(first, len), self.next_dot(len).ok_or(EditError::Exhausted)?);
-                self.put(entry);
+                self.put_copy(entry);
                 done += len;
             }
         }

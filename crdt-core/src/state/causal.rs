@@ -146,7 +146,8 @@ impl<S: DotStore> Causal<S> {
     /// If a key or value is longer than [`VALUE_BYTES_MAX`](crate::codec::VALUE_BYTES_MAX) or nested deeper than
     /// [`DEPTH_MAX`](crate::codec::DEPTH_MAX), or if the writer has used all of its 2⁴⁸ dots, or may not write
     /// [`Red`](crate::Red) data and does. If users choose the values, call [`try_edit`](Self::try_edit) instead: it
-    /// returns [`EditError::TooLarge`], [`EditError::Exhausted`] or [`EditError::Red`].
+    /// returns [`EditError::TooLarge`], [`EditError::Exhausted`] or [`EditError::Red`]. The same holds for a key or value
+    /// that does not read back, and [`EditError::Unreadable`].
     #[inline]
     pub fn edit<R>(&mut self, writer: &mut Writer, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> (Delta<S>, R) {
         let mut delta = Delta::with_seed(self.held.live.seed());
@@ -166,6 +167,7 @@ impl<S: DotStore> Causal<S> {
     /// - Any error that the closure returns.
     /// - [`EditError::TooLarge`] if a key or value is longer than [`VALUE_BYTES_MAX`](crate::codec::VALUE_BYTES_MAX) or
     ///   nested deeper than [`DEPTH_MAX`](crate::codec::DEPTH_MAX).
+    /// - [`EditError::Unreadable`] if a key or value of a `Custom` type does not read back as an equal one.
     /// - [`EditError::Exhausted`] if the writer has used all of its 2⁴⁸ dots.
     /// - [`EditError::Red`] if the edit writes [`Red`](crate::Red) data and the writer may not.
     pub fn try_edit<R, E: From<EditError>>(

@@ -98,6 +98,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.scope_mut().put(entry);
     }
 
+    /// Writes an entry at the root cursor; see [`Scope::put_copy`].
+    pub(crate) fn put_copy(&mut self, entry: S::Entry) {
+        self.scope_mut().put_copy(entry);
+    }
+
     /// Removes the entry of a dot. Does nothing if this state has no live entry under it.
     ///
     /// No cursor removes an entry of the field [`$voters`](crate::Document::VOTERS) at the root.

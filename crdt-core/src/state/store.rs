@@ -117,6 +117,16 @@ pub trait DotStore: Default + Clone + 'static {
         (levels > 0).then_some(Self::STORE_WEIGHT)
     }
 
+    /// Checks that each key and value of an entry [reads back](crate::Element::check_readable). An edit refuses an entry
+    /// that fails. A store passes this on to its elements, and to the store that the entry belongs to.
+    ///
+    /// # Errors
+    /// The first error of an element.
+    #[inline]
+    fn check_readable(_entry: &Self::Entry, _is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        Ok(())
+    }
+
     /// The estimated bytes of an entry in one store besides its keys and values: a dot, a timestamp or total, and its
     /// share of the column headers.
     const STORE_WEIGHT: usize = 16;
@@ -311,6 +321,11 @@ macro_rules! store_around {
         #[inline]
         fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {
             <$inner as $crate::DotStore>::weigh(entry, levels)
+        }
+
+        #[inline]
+        fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), $crate::Unreadable> {
+            <$inner as $crate::DotStore>::check_readable(entry, is_in_struct)
         }
 
         #[inline]

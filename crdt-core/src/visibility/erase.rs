@@ -235,7 +235,7 @@ impl<S: DotStore> Causal<S> {
             let removed = DotSet::from_iter(hidden.removable.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
             copy.edit_root(&mut Writer::new(writer), &mut |root| {
-                rewritten.iter().for_each(|(_, entry)| root.put(entry.clone()));
+                rewritten.iter().for_each(|(_, entry)| root.put_copy(entry.clone()));
                 hidden.retire(root);
             });
         }

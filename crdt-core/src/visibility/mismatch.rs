@@ -11,6 +11,9 @@ use crate::{Causal, Delta, Dot, DotSet, DotStore, Path, Value};
 /// What another program wrote into a field of a [struct](crate::fields), and the field's type cannot hold. It is stored and passed
 /// on, and reads skip it. To overwrite or remove its place removes it. A commit is refused if it overwrites one, as the
 /// place only looked free.
+///
+/// A stored value of a `Custom` type that does not [read back](crate::EditError::Unreadable) is reported in the same way.
+/// Outside of structs, reads show it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Mismatch {
@@ -25,7 +28,8 @@ pub struct Mismatch {
 /// Adds a mismatch if the entry does not fit the type of its field, unless it repeats the previous mismatch.
 fn add_if_mismatched<S: DotStore>(dot: Dot, mut entry: S::Entry, mismatches: &mut Vec<Mismatch>) {
     // The query needs no store: all containers pass it on, also for items that they do not have.
-    let Some(value) = Unfit::default().ask::<S>(&mut entry, None, None).0 else { return };
+    let unfit = Unfit::default().ask::<S>(&mut entry, None, None).0;
+    let Some(value) = unfit.or_else(|| Some(S::check_readable(&entry, false).err()?.value)) else { return };
 
     let mut path = Path::new();
     S::default().observe(&entry, &mut path);

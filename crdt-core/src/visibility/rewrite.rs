@@ -184,7 +184,7 @@ impl<S: DotStore> Edit<'_, S> {
                 if !has_lost_part {
                     break;
                 }
-                self.put(confirmation);
+                self.put_copy(confirmation);
             }
         }
         Ok(())
@@ -249,7 +249,7 @@ impl<S: DotStore> Edit<'_, S> {
                     // replaces it.
                     _ => {
                         protected.extend(self.next_dot(1));
-                        self.put(rewritten);
+                        self.put_copy(rewritten);
                         if visibility.values.is_some() {
                             self.retire_run(run);
                         }

@@ -151,6 +151,12 @@ pub enum EditError {
     Forbidden,
     /// The commit would overwrite a value that does not fit the type of its field, and so looks absent.
     Mismatch,
+    /// A key or value of a `Custom` type does not read back as an equal one, so no replica could read it. Correct the serde
+    /// attributes of the type.
+    Unreadable {
+        /// The name of the type, and serde's message.
+        reason: &'static str,
+    },
 }
 
 impl fmt::Display for EditError {
@@ -167,6 +173,7 @@ impl fmt::Display for EditError {
                 write!(f, "two commits have the same position in the total order, so commits are stopped")
             }
             Self::Mismatch => crdt_core::EditError::Mismatch.fmt(f),
+            Self::Unreadable { reason } => crdt_core::EditError::Unreadable { reason }.fmt(f),
             Self::Forbidden => write!(f, "the commit is forbidden, as this replica may only read at its server"),
             Self::InUse => write!(f, "the id can't be retired, as voters or commits need it"),
             Self::TooLarge => write!(f, "an entry with its keys is too large to be sent to peers"),
@@ -187,6 +194,7 @@ impl From<crdt_core::EditError> for EditError {
             // The remedy is the same: a fresh id.
             crdt_core::EditError::Exhausted => Self::Frozen,
             crdt_core::EditError::Mismatch => Self::Mismatch,
+            crdt_core::EditError::Unreadable { reason } => Self::Unreadable { reason },
             crdt_core::EditError::Red => Self::Red,
             crdt_core::EditError::OutOfBounds { at, len } => Self::OutOfBounds { at, len },
             _ => Self::TooLarge,

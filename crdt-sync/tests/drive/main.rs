@@ -75,6 +75,8 @@ mod roam;
 mod scale;
 #[cfg(feature = "relay")]
 mod seats;
+#[cfg(feature = "documents")]
+mod unreadable;
 #[cfg(feature = "relay")]
 mod voters;
 #[cfg(feature = "tcp")]

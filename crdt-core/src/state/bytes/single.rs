@@ -49,7 +49,9 @@ impl<S: DotStore> Entries<S> {
         } else {
             ahead.kind().ok().filter(|kind| *kind == S::KIND)?;
             // `inside` counts one level against the limit of nesting, as the general path does.
+            ahead.is_single = true;
             let (dot, entry) = ahead.inside(S::decode_one)?;
+            ahead.is_single = false;
             entries.put(dot, entry, from.seed());
             dots.insert(dot);
             #[cfg(test)]

@@ -133,6 +133,7 @@ impl<S: DotStore> Draft<S> {
             taken,
             replaced: Vec::new(),
             refused,
+            is_next_a_copy: false,
             observer: None,
             has_entries: true,
             heaviest: 0,

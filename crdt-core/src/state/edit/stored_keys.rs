@@ -31,8 +31,10 @@ fn put_with_stored_keys<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry)
     let len = S::span(entry);
     let first = scope.ledger().next_dot(len)?;
     let mut new = S::default();
-    // An entry that is too large or too deep could not be decoded below. Leave it to the usual write, which refuses it.
+    // An entry that is too large, too deep or unreadable could not be decoded below. Leave it to the usual write, which
+    // refuses it.
     S::weigh(entry, crate::codec::DEPTH_MAX)?;
+    S::check_readable(entry, true).ok()?;
     new.graft(first, entry.clone());
 
     // Replace the keys in an untyped copy, or give up if none changes. Then encode that copy and decode it as `S`. This

@@ -90,7 +90,11 @@ impl<'b> RowReader<'b> {
     /// `12` to a float.
     pub(crate) fn element<T: Element>(&mut self) -> Option<T> {
         let value = self.from.likely_short_value()?;
-        if cfg!(crdt_small) { T::from_value(value) } else { T::from_any_spelling(&value) }
+        let element = if cfg!(crdt_small) { T::from_value(value) } else { T::from_any_spelling(&value) }?;
+
+        // Rows enter a state without the checks of a single write.
+        element.check_readable(true).ok()?;
+        Some(element)
     }
 
     /// Reads the label of an item of a list. Returns false if that is not null.

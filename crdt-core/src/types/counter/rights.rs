@@ -104,7 +104,7 @@ impl<S: DotStore> Causal<S> {
 
         // The transaction is undoable: unless it is committed, dropping it rolls the edit back.
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
-        transaction.root().put(entry);
+        transaction.root().put_copy(entry);
         replaced.into_iter().for_each(|dot| transaction.root().retire_here(dot));
         if let Some(refusal) = transaction.refusal() {
             return Err(refusal);

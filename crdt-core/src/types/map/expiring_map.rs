@@ -443,6 +443,11 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
         GMap::<K, Dated<V>>::weigh(entry, levels)
     }
 
+    #[inline]
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        GMap::<K, Dated<V>>::check_readable(entry, is_in_struct)
+    }
+
     fn span(entry: &Self::Entry) -> u64 {
         GMap::<K, Dated<V>>::span(entry)
     }

@@ -229,6 +229,12 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         Some(Self::STORE_WEIGHT + key.weigh(below)? + V::weigh(entry, below)?)
     }
 
+    #[inline]
+    fn check_readable((key, entry): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        key.check_readable(is_in_struct)?;
+        V::check_readable(entry, is_in_struct)
+    }
+
     fn span((_, entry): &Self::Entry) -> u64 {
         V::span(entry)
     }

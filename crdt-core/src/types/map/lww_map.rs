@@ -206,6 +206,12 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         Some(Self::STORE_WEIGHT + key.weigh(below)? + value?)
     }
 
+    #[inline]
+    fn check_readable((key, _, value): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        key.check_readable(is_in_struct)?;
+        value.check_readable(is_in_struct)
+    }
+
     fn add_row(
         &mut self,
         row: &mut RowReader<'_>,

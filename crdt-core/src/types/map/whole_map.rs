@@ -250,6 +250,11 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
         Keys::<K, V>::weigh(entry, levels)
     }
 
+    #[inline]
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        Keys::<K, V>::check_readable(entry, is_in_struct)
+    }
+
     fn span(entry: &Self::Entry) -> u64 {
         Keys::<K, V>::span(entry)
     }

@@ -349,6 +349,15 @@ macro_rules! fields {
                     }
                 }
 
+                #[inline]
+                fn check_readable(entry: &Entry, _: bool) -> ::core::result::Result<(), $crate::Unreadable> {
+                    match entry {
+                        $(Entry::$field(entry) => <$store as $crate::DotStore>::check_readable(entry, true),)*
+                        // These are encoded as their writers wrote them.
+                        Entry::__unknown(_) | Entry::__converted(_) | Entry::__unfit(_) => ::core::result::Result::Ok(()),
+                    }
+                }
+
                 fn prune(&mut self, dot: $crate::Dot, place: &Place) {
                     match place {
                         $(Place::$field(place) => $crate::DotStore::prune(&mut self.$field, dot, place),)*

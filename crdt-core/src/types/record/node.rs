@@ -405,6 +405,11 @@ impl<S: DotStore> DotStore for Box<S> {
         S::weigh(entry, levels)
     }
 
+    #[inline]
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        S::check_readable(entry, is_in_struct)
+    }
+
     fn span(entry: &Self::Entry) -> u64 {
         S::span(entry)
     }

@@ -162,6 +162,11 @@ impl<T: Element> DotStore for MvRegister<T> {
         Some(Self::STORE_WEIGHT + value.weigh(levels.checked_sub(1)?)?)
     }
 
+    #[inline]
+    fn check_readable(value: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        value.check_readable(is_in_struct)
+    }
+
     fn add_row(
         &mut self,
         row: &mut RowReader<'_>,

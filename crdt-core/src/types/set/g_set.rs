@@ -84,10 +84,14 @@ impl<T: Element> GSet<T> {
     /// this element, or an empty set if the element was there already.
     ///
     /// # Panics
-    /// If the element is too long or nested too deeply; see [`EditError::TooLarge`](crate::EditError::TooLarge).
+    /// If the element is too long or nested too deeply ([`EditError::TooLarge`](crate::EditError::TooLarge)), or does not
+    /// [read back](crate::EditError::Unreadable).
     pub fn insert(&mut self, element: impl Into<T>) -> Self {
         let element = element.into();
         assert!(element.weigh(DEPTH_MAX - 1).is_some(), "{}", crate::EditError::TooLarge);
+        if let Err(unreadable) = element.check_readable(false) {
+            panic!("{}", crate::EditError::from(unreadable));
+        }
         let mut delta = Self::default();
         if !self.contains(&element) {
             delta.add(element.clone());
@@ -176,6 +180,11 @@ impl<T: Element> DotStore for GSet<T> {
     #[inline]
     fn weigh(element: &Self::Entry, levels: usize) -> Option<usize> {
         Some(Self::STORE_WEIGHT + element.weigh(levels.checked_sub(1)?)?)
+    }
+
+    #[inline]
+    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        element.check_readable(is_in_struct)
     }
 
     fn prune(&mut self, dot: Dot, slot: &u32) {

@@ -244,6 +244,11 @@ impl<T: Element> DotStore for OrSet<T> {
         Some(Self::STORE_WEIGHT + element.weigh(levels.checked_sub(1)?)?)
     }
 
+    #[inline]
+    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        element.check_readable(is_in_struct)
+    }
+
     fn add_row(
         &mut self,
         row: &mut RowReader<'_>,

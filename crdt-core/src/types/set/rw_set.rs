@@ -168,6 +168,11 @@ impl<T: Element> DotStore for RwSet<T> {
         Some(Self::STORE_WEIGHT + element.weigh(levels.checked_sub(1)?)?)
     }
 
+    #[inline]
+    fn check_readable((element, _): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        element.check_readable(is_in_struct)
+    }
+
     fn prune(&mut self, dot: Dot, slot: &u32) {
         let calls = self.calls.at_mut(*slot);
         self.len -= usize::from(is_in(calls));

@@ -67,6 +67,10 @@ impl<P: Element> Element for InFlight<P> {
         (self.stage == Stage::Committed, scopes, self.part.clone()).to_value()
     }
 
+    fn check_readable(&self, is_in_struct: bool) -> Result<(), crdt_core::Unreadable> {
+        self.part.check_readable(is_in_struct)
+    }
+
     fn to_released_value(&self) -> Value {
         InFlight { stage: self.stage, scopes: self.scopes.clone(), part: self.part.to_released_value() }.to_value()
     }

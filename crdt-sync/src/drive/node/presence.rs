@@ -95,9 +95,14 @@ impl<P: Element> Presence<P> {
     /// Shows this state to others.
     ///
     /// # Errors
-    /// [`PresenceError::TooLarge`]. The former state stays.
+    /// [`PresenceError::TooLarge`], or [`PresenceError::Node`] if the state does not
+    /// [read back](crate::EditError::Unreadable). The former state stays.
     pub fn set(&self, state: impl Into<P>) -> Result<(), PresenceError> {
-        let state = state.into().to_value();
+        let state: P = state.into();
+        let refusal = |unreadable| NodeError::Refused(crdt_core::EditError::from(unreadable).into());
+        state.check_readable(true).map_err(|unreadable| PresenceError::Node(refusal(unreadable)))?;
+
+        let state = state.to_value();
         if state.weigh(DEPTH_MAX / 2).is_none() || state.encode().len() > STATE_BYTES_MAX {
             return Err(PresenceError::TooLarge);
         }
@@ -245,7 +250,7 @@ pub enum PresenceError {
     InUse,
     /// The state takes more than 4 KiB, or is nested deeper than 32 levels.
     TooLarge,
-    /// The node is closed, or its store has failed.
+    /// The node is closed, its store has failed, or it has refused the state.
     Node(NodeError),
 }
 

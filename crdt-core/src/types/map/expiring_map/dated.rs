@@ -288,6 +288,11 @@ impl<V: Removable> DotStore for Dated<V> {
         OrMap::<u64, V>::weigh(entry, levels)
     }
 
+    #[inline]
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+        OrMap::<u64, V>::check_readable(entry, is_in_struct)
+    }
+
     fn span((_, entry): &Self::Entry) -> u64 {
         V::span(entry)
     }
