@@ -89,6 +89,8 @@ struct Waiting {
     aim: Aim,
     /// The links on which it was asked, each with whether the peer has answered yes.
     asked_links: Few<PeerId, bool>,
+    /// The links of the homes that have said that all their active replicas have the dots.
+    vouching_homes: Vec<PeerId>,
     /// The missing dot whose arrival wakes the call.
     watched: Option<Dot>,
 }
@@ -101,7 +103,7 @@ enum Aim {
     Acked { ack: Ack, by: Vec<ReplicaId> },
     /// All voters have said what they have. Nobody waits for that by itself.
     Fresh { heard: Vec<ReplicaId> },
-    /// Voters have answered a question that a peer has passed to this replica for them.
+    /// Voters have answered a question that a peer has passed to this replica for them, or all active replicas have its dots.
     PassedOn(PassedOn),
     /// Its time has come.
     #[cfg_attr(not(feature = "drive"), allow(dead_code, reason = "only nodes wait for nothing else"))]
@@ -198,8 +200,11 @@ impl Calls {
 
     /// Wakes the calls that wait for all active replicas. Call this when more is stable, or other replicas count.
     pub(super) fn wake_active(&mut self) {
-        let active = |aim: &Aim| matches!(aim, Aim::Acked { ack: Ack::Active, .. });
-        let waiting = self.waiting.iter().filter(|(_, waiting)| active(&waiting.aim));
+        let waiting = self.waiting.iter().filter(|(_, waiting)| match &waiting.aim {
+            Aim::Acked { ack, .. } => *ack == Ack::Active,
+            Aim::PassedOn(passed) => passed.is_for_all_active(),
+            _ => false,
+        });
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
@@ -306,7 +311,16 @@ impl Calls {
         }
 
         let asked_links = Few::new();
-        let waiting = Waiting { asked: Some(now.steady), by, again: None, need, aim, asked_links, watched: None };
+        let waiting = Waiting {
+            asked: Some(now.steady),
+            by,
+            again: None,
+            need,
+            aim,
+            asked_links,
+            vouching_homes: Vec::new(),
+            watched: None,
+        };
         self.waiting.insert(call, Box::new(waiting));
         self.wake_at(by);
         self.try_resolve(cx, call, now);

@@ -37,6 +37,7 @@ macro_rules! view {
             is_closed: $journal.is_closed(),
             has_rows: $journal.has_rows(),
             has_failed: $journal.has_failed(),
+            had_home: $links.had_home(),
             #[cfg(feature = "drive")]
             has_far_links: $links.near().is_some(),
         }

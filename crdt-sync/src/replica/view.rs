@@ -45,6 +45,8 @@ pub(super) struct View<'a> {
     /// False for a store that keeps the state in its own form.
     pub(super) has_rows: bool,
     pub(super) has_failed: bool,
+    /// A link has led to a home since the replica was opened.
+    pub(super) had_home: bool,
     /// Some links are not near.
     #[cfg(feature = "drive")]
     pub(super) has_far_links: bool,
@@ -158,6 +160,13 @@ impl View<'_> {
         let has_others = self.roster.active().next().is_some();
         (has_others && dots.is_subset(self.roster.stable()) || !has_others && is_lone() && dots.is_subset(self.on_disk))
             && !self.linked_replicas().any(is_behind)
+    }
+
+    /// Returns whether this replica syncs through a home. It then hears of the replicas behind that only over minutes, so
+    /// it cannot tell by itself what all of them have.
+    #[inline]
+    pub(super) fn is_client(&self) -> bool {
+        self.had_home || self.voting.homes() > 0
     }
 
     /// Refuses counters absurdly far above all that is known of their replicas: one forged dot must not end an id's

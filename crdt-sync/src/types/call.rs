@@ -43,8 +43,8 @@ pub enum Ack {
     /// [`dormant_after`](crate::Timing::dormant_after). The call also waits for linked replicas that have not caught up
     /// yet. This needs no voters.
     ///
-    /// A server asks its peers, and waits for all members of its [group](crate::Replica::bound_links). A client waits for the replicas
-    /// that it has heard of, and may take minutes to hear of those behind its server.
+    /// A server asks its peers, and waits for all members of its [group](crate::Replica::bound_links). A client asks its
+    /// [home](crate::Replica::set_home), which answers for the replicas that are active there.
     Active,
 }
 
@@ -55,8 +55,8 @@ pub struct Receipt {
     pub dots: DotSet,
     /// The acknowledgement that the caller asked for.
     pub ack: Ack,
-    /// The replicas that confirmed, in the order of their answers. This replica is among them if it votes. [`Ack::Active`] asks
-    /// nobody, so its list is empty, unless the call has timed out. Then it has the active replicas that have the edits.
+    /// The replicas that confirmed, in the order of their answers. This replica is among them if it votes. For [`Ack::Active`]
+    /// the list is empty, unless the call has timed out. Then it has the active replicas that have the edits.
     pub by: Vec<ReplicaId>,
 }
 

@@ -172,6 +172,12 @@ pub struct Ask {
     pub pass_to: Vec<ReplicaId>,
 }
 
+impl Ask {
+    /// Stands in `pass_to` and in [`Answer::of`] for all replicas that are active at the receiver of the question. No
+    /// replica has this id, so a release that does not know it gives no answer under it.
+    pub(crate) const ALL_ACTIVE: ReplicaId = ReplicaId::from_u128(u128::MAX);
+}
+
 /// The answer to an [`Ask`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Answer {

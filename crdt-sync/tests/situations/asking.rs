@@ -775,3 +775,55 @@ fn a_patient_reader_and_a_silent_voter_leave_room_for_other_calls() {
     ask(&mut net, 0, Level::quorum(), 100);
     assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Here(_))]);
 }
+
+/// A client counted only the replicas that it had heard of, which was its home.
+#[test]
+fn a_client_waits_for_the_active_replicas_behind_its_home() {
+    for role in [crdt_sync::Role::Replica, crdt_sync::Role::Tab] {
+        let (home, distant, page) = (0, 1, 2);
+        let mut net = Net::with(3, |at, config| if at == page { Config { role, ..config } } else { config });
+        net.link(home, distant);
+        put(&mut net, distant, "milk");
+        net.pass(2_000);
+        net.cut(home, distant);
+
+        net.link(page, home);
+        let link = net.link_to(page, home);
+        net.replicas[page].0.set_home(link);
+        put(&mut net, page, "eggs");
+        acknowledge(&mut net, page, Ack::Active, 3_000);
+        net.pass(3_500);
+        assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Unknown(_))], "{role:?}");
+        assert!(!net.replicas[page].0.achieved(None, net.now()).stable);
+
+        // The call outlasts the minute for which a home keeps a question.
+        acknowledge(&mut net, page, Ack::Active, 100_000);
+        net.pass(70_000);
+        assert_eq!(answers(&mut net, page), []);
+        net.link(home, distant);
+        net.pass(2_000);
+        assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Acked(_))], "{role:?}");
+
+        // By now it may have heard of the distant one. It need not wait for more such news.
+        put(&mut net, page, "flour");
+        acknowledge(&mut net, page, Ack::Active, 1_000);
+        net.pass(1_000);
+        assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Acked(_))], "{role:?}");
+    }
+}
+
+#[test]
+fn a_home_without_other_members_is_all_that_a_tab_waits_for() {
+    let (home, page) = (0, 1);
+    let role = crdt_sync::Role::Tab;
+    let mut net = Net::with(2, |at, config| if at == page { Config { role, ..config } } else { config });
+    net.link(page, home);
+    let link = net.link_to(page, home);
+    net.replicas[page].0.set_home(link);
+    net.pass(2_000);
+
+    put(&mut net, page, "eggs");
+    acknowledge(&mut net, page, Ack::Active, 200);
+    net.pass(200);
+    assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Acked(_))]);
+}

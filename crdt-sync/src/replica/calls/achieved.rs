@@ -61,7 +61,7 @@ impl Calls {
             quorum: Vec::new(),
             linearizable: false,
             committed: evidence == Evidence::Answers,
-            stable: is_closed && view.all_have(view.frontier),
+            stable: is_closed && !view.is_client() && view.all_have(view.frontier),
         }
     }
 
@@ -127,6 +127,7 @@ impl Calls {
                     Ack::All if view.voting.is_sealed() => false,
                     Ack::All => view.config.voters.as_ref().is_some_and(|voters| by.len() >= voters.ids().len()),
                     Ack::Peers(count) => by.len() >= *count,
+                    Ack::Active if view.is_client() => all_have_for_client(view, waiting),
                     Ack::Active => view.all_have(&waiting.need),
                 };
                 enough.then(|| Outcome::Acked(receipt(waiting, *ack, by)))
@@ -138,8 +139,7 @@ impl Calls {
                 all.then(|| Outcome::Here(Achieved::default()))
             }
 
-            // A question that is forwarded for a client is complete once no voter is left to answer it.
-            Aim::PassedOn(passed) => passed.to.is_empty().then(|| Outcome::Here(Achieved::default())),
+            Aim::PassedOn(passed) => passed.is_complete(view).then(|| Outcome::Here(Achieved::default())),
             Aim::Time => None,
             #[cfg(feature = "drive")]
             Aim::Synced { round } => self.lag.is_synced(view, *round).then(|| Outcome::Here(Achieved::default())),
@@ -186,6 +186,22 @@ impl Calls {
             }
         }
     }
+}
+
+/// Returns whether each linked home has said that all its active replicas have the dots of a call, and the replicas that
+/// this client knows in other ways have them, too.
+fn all_have_for_client(view: &View<'_>, waiting: &Waiting) -> bool {
+    let unvouched = view.partners(|link, peer| peer.is_home && !waiting.vouching_homes.contains(&link));
+    if waiting.vouching_homes.is_empty() || !unvouched.is_empty() {
+        return false;
+    }
+    if view.peers.values().any(|peer| !peer.is_home && peer.member().is_some()) {
+        return view.all_have(&waiting.need);
+    }
+
+    // The homes have answered for themselves and for those of which they have told. That leaves former peers.
+    let is_covered = |id| view.roster.is_hearsay(id) || view.linked_replicas().any(|home| home == id);
+    view.roster.active().all(|(id, known)| is_covered(id) || known.has(&waiting.need))
 }
 
 fn receipt(waiting: &Waiting, ack: Ack, by: &[ReplicaId]) -> Receipt {

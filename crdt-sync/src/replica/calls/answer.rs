@@ -56,6 +56,10 @@ impl Calls {
     /// Adds this replica's own vote to the calls that wait for voters to store edits which are now on disk here, and
     /// answers those that are complete. A voter sends no question to itself.
     pub(crate) fn acknowledge_here(&mut self, cx: &mut Context<'_>, now: Now) {
+        // A home without other members has no stability that could advance, and wake the questions of its clients.
+        if self.waiting.len() > 0 && cx.view.roster.active().next().is_none() {
+            self.wake_active();
+        }
         if !cx.view.votes() {
             return;
         }

@@ -29,9 +29,12 @@ impl Calls {
     pub(crate) fn ask_others(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(waiting) = self.waiting.get(&call) else { return };
         // A wait for all active replicas normally asks nobody, as they announce what they have. But far peers announce
-        // nothing, and the group's own reports take up to a second. So with far links, all peers are asked.
-        let asks_all = cx.view.has_far_links() && matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. });
-        let Some(to_voters) = asks_voters(waiting).or(asks_all.then_some(false)) else { return };
+        // nothing, and the group's own reports take up to a second. So with far links, all peers are asked. A client
+        // asks its homes, which answer for the replicas behind them.
+        let is_for_active = matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. });
+        let asks_all = is_for_active && cx.view.has_far_links();
+        let asks_homes = is_for_active && cx.view.is_client();
+        let Some(to_voters) = asks_voters(waiting).or((asks_all || asks_homes).then_some(false)) else { return };
         let wants_ack = matches!(waiting.aim, Aim::Acked { .. });
         let to_voters = to_voters && !faulty!(cx.view.config, NonVoterCounted);
 
@@ -57,6 +60,7 @@ impl Calls {
             (Some(open), _, Some(voters)) => {
                 voters.contains(open.replica) || peer.is_home && !unlinked_voters.is_empty()
             }
+            _ if asks_homes => peer.is_home || asks_all && peer.member().is_some(),
             _ => peer.member().is_some(),
         };
 
@@ -99,9 +103,10 @@ impl Calls {
             links.iter().for_each(|link| waiting.asked_links.insert(*link, false));
         }
 
+        let behind_homes = if asks_homes { Vec::from([Ask::ALL_ACTIVE]) } else { unlinked_voters };
         for link in links {
             let is_home = cx.view.peers.get(&link).is_some_and(|peer| peer.is_home);
-            let pass_to = if is_home { unlinked_voters.clone() } else { Vec::new() };
+            let pass_to = if is_home { behind_homes.clone() } else { Vec::new() };
             cx.actions.push(Action::Ask(link, Ask { pass_to, ..ask.clone() }));
             if faulty!(cx.view.config, AckIsSent) && wants_ack {
                 self.count_answer(cx, link, &Answer::bare(call.0, Verdict::Yes), now);
@@ -239,6 +244,14 @@ impl Calls {
         // A refusal is not counted. The link is marked as not asked, so that the next retry asks it again.
         if answer.verdict != Verdict::Yes {
             waiting.asked_links.remove(&from);
+            return false;
+        }
+
+        if answer.of == Some(Ask::ALL_ACTIVE) && matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. }) {
+            if !waiting.vouching_homes.contains(&from) {
+                waiting.vouching_homes.push(from);
+            }
+            self.woken.push(call);
             return false;
         }
 

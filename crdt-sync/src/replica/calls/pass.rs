@@ -7,6 +7,9 @@
 //! The answer of each voter goes back as it is. So a page counts votes, and waits for edits, as if it were linked with all
 //! of them. A home needs no voters in its own configuration for this.
 //!
+//! A page does not know which replicas are active. So it names [`Ask::ALL_ACTIVE`] in place of voters, and the home answers
+//! under that id once it knows that all of them have the edits.
+//!
 //! A *page* is a client, such as a browser tab, and its *home* is the server that it syncs through. *Voters* are the
 //! servers that form quorums. The home keeps each forwarded question as a waiting *call* of its own.
 
@@ -34,6 +37,19 @@ pub(super) struct PassedOn {
 }
 
 impl PassedOn {
+    pub(super) fn is_for_all_active(&self) -> bool {
+        self.to == [Ask::ALL_ACTIVE]
+    }
+
+    /// Returns whether no voter is left to answer, or whether all active replicas have the dots, this one included.
+    pub(super) fn is_complete(&self, view: &View<'_>) -> bool {
+        if !self.is_for_all_active() {
+            return self.to.is_empty();
+        }
+        let is_alone = view.roster.active().next().is_none() && view.linked_replicas().next().is_none();
+        Calls::has_on_disk(view, &self.ask.need) && (is_alone || view.all_have(&self.ask.need))
+    }
+
     /// Notes that a voter has answered. Returns the asker's link, and the answer to forward there.
     pub(super) fn answered(&mut self, voter: ReplicaId, answer: &Answer) -> (PeerId, Answer) {
         self.to.retain(|other| *other != voter);
@@ -90,11 +106,15 @@ impl Calls {
         self.calls_passed_on_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
     }
 
-    /// Tells the asker `Busy` if not all voters have answered. It may ask again, if it still has time.
+    /// Tells the asker `Busy` if not all voters have answered. It may ask again, if it still has time. Only a question for
+    /// all active replicas gets its yes here, as voters give their own.
     pub(super) fn end_passing(cx: &mut Context<'_>, passed: &PassedOn, outcome: &Outcome) {
         if *outcome == Outcome::Busy {
             let busy = Answer::bare(passed.ask.call, Verdict::Busy);
             cx.actions.push(Action::Answer(passed.from, busy));
+        } else if passed.is_for_all_active() && matches!(outcome, Outcome::Here(_)) {
+            let yes = Answer { of: Some(Ask::ALL_ACTIVE), ..Answer::bare(passed.ask.call, Verdict::Yes) };
+            cx.actions.push(Action::Answer(passed.from, yes));
         }
     }
 }

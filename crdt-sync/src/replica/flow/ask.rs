@@ -216,6 +216,11 @@ impl<S: Model> Replica<S> {
             self.with_calls(|calls, cx| calls.ask_for_peer(cx, from, &ask, now));
         }
 
+        // The answer for all active replicas includes this one.
+        if ask.pass_to == [Ask::ALL_ACTIVE] {
+            return Ok(());
+        }
+
         // `ask.voters` is a hash of the list of voters, if only a voter may answer. This replica then refuses unless it
         // has the same list, votes, and can't have forgotten the edits that it has acknowledged (`knows_edits`). For a
         // linearizable read (`ask.slot`), it must not have forgotten its votes on commits either (`knows_order`).

@@ -437,6 +437,8 @@ impl<S: Model> Replica<S> {
     /// counts the answers that the home gives on their behalf, so trust the home as much as the voters. For a web page,
     /// the home is the server that already sends it all data. Without a home, a replica needs its own links to the
     /// voters that it asks.
+    ///
+    /// From then on, [`Ack::Active`](crate::Ack::Active) needs the answer of a home, which knows the replicas behind it.
     pub fn set_home(&mut self, home: PeerId) {
         self.links.set_home(home);
     }

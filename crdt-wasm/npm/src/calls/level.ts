@@ -63,7 +63,7 @@ export type Ack = "majority" | "all" | "active" | number;
 
 /** Who has an edit on disk. */
 export interface Acked {
-  /** The ids of the replicas that confirmed the edit. It is empty for `active`, which sends no requests. */
+  /** The ids of the replicas that confirmed the edit. It is empty for `active`, where the server answers for all. */
   readonly by: readonly string[];
 }
 
