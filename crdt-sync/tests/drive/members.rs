@@ -363,3 +363,31 @@ async fn local_edits_do_not_starve_those_of_a_peer() {
         assert!(task.await.unwrap() < 100, "the link got fewer than 15 frames for each thousand local edits");
     }
 }
+
+/// Each member forwarded it on all links, which made eleven copies for each of twelve.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn presence_takes_the_links_that_forward_edits() {
+    const MEMBERS: usize = 12;
+    let places = group(MEMBERS, |_, membership| membership.probe_every = Duration::from_secs(1)).await;
+    let never = Duration::from_hours(1);
+    let rooms = Vec::from_iter(places.iter().map(|place| place.node.presence::<String>(never).unwrap()));
+    let sent = || places.iter().flat_map(|place| place.node.stats().sent).map(|tier| tier.bytes).sum::<u64>();
+
+    let mut chance = crdt_sync::sim::Chance::new(1);
+
+    // A new group takes a while to release its links.
+    let start = Instant::now();
+    loop {
+        let before = sent();
+        let state: String = (0..225).map(|_| format!("{:016x}", chance.draw())).collect();
+        rooms[0].set(state.as_str()).unwrap();
+        soon("all see it", || rooms[1..].iter().all(|room| room.others().iter().any(|other| other.1 == state))).await;
+        tokio::time::sleep(SHORT).await;
+
+        let copies = (sent() - before) as usize / state.len();
+        if copies <= 5 * (MEMBERS - 1) {
+            break;
+        }
+        assert!(start.elapsed() < LONG, "{copies} copies");
+    }
+}

@@ -111,17 +111,17 @@ impl Machine {
     pub(super) fn speak(&mut self, now: Steady) {
         let me = self.replica.id();
         let said: Vec<_> = self.observers.iter_mut().filter_map(|observer| observer.speak(me, now)).collect();
-        said.iter().for_each(|(bytes, except)| self.broadcast_gossip(bytes, *except));
+        said.iter().for_each(|(bytes, except)| self.broadcast_gossip(bytes, *except, None));
     }
 
-    /// Passes incoming gossip to all observers. Forwards it to the other links if the first observer with an opinion
+    /// Passes incoming gossip to all observers. Forwards it if the first observer with an opinion
     /// says so, and then sends what they have for single links.
     pub(super) fn hear_gossip(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
         let mut opinions = self.observers.iter_mut().filter_map(|observer| observer.hear(from, bytes, now));
         let first = opinions.next();
         let further = opinions.count();
         if first == Some(true) {
-            self.broadcast_gossip(bytes, Some(from));
+            self.broadcast_gossip(bytes, Some(from), Some(from));
         }
         // At most one observer has had an opinion, so no second one listens to gossip.
         if further == 0 {
@@ -145,10 +145,12 @@ impl Machine {
         self.followers.wake_all();
     }
 
-    /// Sends gossip on all links that are not congested, but for `except`.
-    fn broadcast_gossip(&mut self, bytes: &[u8], except: Option<PeerId>) {
+    /// Sends gossip on the links that are not congested, but for `except`. Gossip that has come `from` a link goes only
+    /// where the replica forwards it.
+    fn broadcast_gossip(&mut self, bytes: &[u8], except: Option<PeerId>, from: Option<PeerId>) {
         for (to, link) in &self.links {
-            if Some(*to) != except && link.bytes() <= WAITING_BYTES_MAX {
+            let is_meant = Some(*to) != except && from.is_none_or(|from| self.replica.forwards_gossip(from, *to));
+            if is_meant && link.bytes() <= WAITING_BYTES_MAX {
                 self.replica.gossip(*to, bytes.to_vec());
             }
         }

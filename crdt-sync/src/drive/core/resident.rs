@@ -89,6 +89,11 @@ impl Resident {
         }
     }
 
+    /// Returns whether gossip from one link goes on by another. A replica that can sleep is in no group.
+    pub(super) fn forwards_gossip(&self, from: PeerId, to: PeerId) -> bool {
+        self.is_asleep() || AnyReplica::forwards_gossip(self, from, to)
+    }
+
     pub(super) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
         match self {
             Self::Asleep(sleeping) => sleeping.gossip(peer, bytes),

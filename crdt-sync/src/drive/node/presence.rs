@@ -39,7 +39,8 @@ const STATE_BYTES_MAX: usize = 4_096;
 /// The bytes are those of `openPresence(doc)` in the npm package. The node forwards states that do not decode as `P`,
 /// but does not list them.
 ///
-/// **Cost.** Each change and each repetition sends the state and some 60 bytes on every link. A relay gets no
+/// **Cost.** Each change and each repetition sends the state and some 60 bytes on every link. In a large group, each
+/// member forwards them only to its few neighbours. A relay gets no
 /// repetitions while it has no other link for the document. A node keeps at most 1,024 others, and ignores further ones.
 /// Somebody who has left takes one of these places until the timeout.
 ///

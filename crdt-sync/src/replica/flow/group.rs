@@ -230,6 +230,12 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Returns whether gossip that came by one link goes on by another. Between members it takes the links that forward
+    /// edits. It enters the group on all links, as a member that does not listen to it forwards nothing.
+    pub(crate) fn forwards_gossip(&self, from: PeerId, to: PeerId) -> bool {
+        !self.group.has_link(from) || self.links.get(to).is_some_and(Peer::is_near)
+    }
+
     /// Returns whether this link leads to a member of a group in which edits take several hops.
     pub(super) fn is_sparse_at(&self, link: PeerId) -> bool {
         // Either this replica has links that are not near, or the tree's result shows that some other member lacks a
