@@ -179,6 +179,25 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Stops pushing a writer's records to the neighbours when its first one comes from the writer itself, in a mesh where
+    /// each writer pushes to all. They would only ask for that after a copy from each of their neighbours. One that has no
+    /// link to the writer hears the announcement, and asks for pushes.
+    #[inline]
+    pub(super) fn spare_neighbours(&mut self, writer: ReplicaId, from: PeerId) {
+        if !self.links.has_direct() || self.group.is_bounded() || self.delivery.routes.get(writer).is_some() {
+            return;
+        }
+        if self.links.get(from).and_then(Peer::group_member) != Some(writer) {
+            return;
+        }
+
+        for to in self.open_near_links() {
+            if self.group.has_link(to) {
+                self.links.set_pushed(to, &[writer], false);
+            }
+        }
+    }
+
     /// Forwards a pushed record whose effect a repair has brought a moment earlier, so that it is not in the log and
     /// was not passed on. Peers that get this writer's records from here would otherwise have to buffer all later ones,
     /// until they request this one.

@@ -89,3 +89,43 @@ fn two_rings(count: usize) -> Network {
 fn an_edit_costs_a_node_the_same_among_1000_as_among_20() {
     assert_flat(&cost(two_rings(20)), &cost(two_rings(1_000)));
 }
+
+/// Returns how often the first edit of a writer is pushed, in the whole group.
+fn copies_of_first_edit(network: &mut Network, writer: usize) -> u64 {
+    let copies = |network: &Network| network.sum(|stats| stats.records_fresh + stats.records_repeated);
+    let before = copies(network);
+    let dots = network.edit(writer);
+    network.pass(20);
+    assert!(network.have(0..network.replicas.len(), &dots));
+    network.pass(500);
+    copies(network) - before
+}
+
+/// Each member got it from the writer, and passed it on to all its neighbours.
+#[test]
+fn the_first_edit_of_a_writer_reaches_each_peer_three_times_at_most() {
+    const MEMBERS: usize = 30;
+    for is_bounded in [false, true] {
+        let mut network = if is_bounded { Network::new(MEMBERS, |_| ()) } else { Network::unbounded(MEMBERS, |_| ()) };
+        network.link_all(0..MEMBERS);
+        network.pass(if is_bounded { 5_000 } else { 500 });
+        for writer in [0, 7, MEMBERS - 1] {
+            let copies = copies_of_first_edit(&mut network, writer);
+            assert!(copies <= 3 * (MEMBERS as u64 - 1), "{copies} copies from {writer}, bounded: {is_bounded}");
+        }
+    }
+}
+
+#[test]
+fn a_member_without_a_link_to_the_writer_gets_its_first_edit_soon_and_later_ones_at_once() {
+    let mut network = Network::unbounded(16, |_| ());
+    network.link_all(0..16);
+    (1..8).for_each(|other| network.cut(0, other));
+    network.pass(5_000);
+
+    let first = network.edit(0);
+    network.within(400, |network| network.have(0..16, &first));
+    network.pass(500);
+    let second = network.edit(0);
+    network.within(20, |network| network.have(0..16, &second));
+}
