@@ -88,6 +88,11 @@ impl Driver {
         }
     }
 
+    /// Notes that a frame is still arriving on a link.
+    pub(crate) fn receiving(&self, peer: PeerId) {
+        self.input_without_waking(|machine, now| machine.replica.note_receiving(peer, now));
+    }
+
     /// Sends bytes of the membership protocol.
     #[cfg(feature = "foca")]
     pub(crate) fn gossip(&self, peer: PeerId, bytes: Vec<u8>) {

@@ -75,6 +75,13 @@ impl Resident {
         Ok(())
     }
 
+    /// Notes that a frame is still arriving. A sleeping replica runs no repair that could time out.
+    pub(super) fn note_receiving(&mut self, from: PeerId, now: Now) {
+        if !self.is_asleep() {
+            AnyReplica::note_receiving(self, from, now);
+        }
+    }
+
     pub(super) fn handle_timeout(&mut self, now: Now) {
         match self {
             Self::Asleep(sleeping) => sleeping.handle_timeout(now),

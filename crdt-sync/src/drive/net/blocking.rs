@@ -10,11 +10,12 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use super::backoff::Backoff;
-use super::stream::{HEAD_BYTES, head, place};
+use super::stream::{Arrival, HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::{Refusal, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
+use crate::types::PeerId;
 
 /// A listener or a connection that runs in the background until this is dropped.
 #[derive(Debug)]
@@ -130,10 +131,7 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
             let _ = stream.shutdown(Shutdown::Both);
         });
 
-        let ended = read_frames(stream, core, stopped, |frame| {
-            // The replica counts the frames that it refuses, and closes the link when there are too many.
-            let _ = core.receive(peer, frame);
-        });
+        let ended = read_frames(stream, core, peer, stopped);
         drop(reader_alive);
         core.link_down(peer);
         Refusal::ended(link.refusal(), ended)
@@ -144,9 +142,11 @@ fn write_frame(mut stream: &TcpStream, frame: &[u8]) -> io::Result<()> {
     stream.write_all(&[&head(frame.len()), frame].concat())
 }
 
-/// Reads frames, each behind a head with its length, and passes them to `take`, until the stream fails or `stopped` is
+/// Reads frames, each behind a head with its length, and passes them to the node, until the stream fails or `stopped` is
 /// set. The first frame must come within `GREETING_WITHIN`. It pauses while the node's disk is far behind.
-fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take: impl FnMut(&[u8])) -> io::Result<()> {
+fn read_frames(stream: &TcpStream, core: &Driver, peer: PeerId, stopped: &AtomicBool) -> io::Result<()> {
+    // The replica counts the frames that it refuses, and closes the link when there are too many.
+    let take = |frame: &[u8]| _ = core.receive(peer, frame);
     let mut first_frame_by = Some(std::time::Instant::now() + GREETING_WITHIN);
     // A short wait at a time, so that the service can be stopped.
     stream.set_read_timeout(Some(LOOK_EVERY.max(Duration::from_millis(50))))?;
@@ -154,7 +154,7 @@ fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take
     loop {
         core.disk.wait_room(core.limits.held_bytes_max);
         let mut head = [0; HEAD_BYTES];
-        fill(stream, &mut head, stopped, first_frame_by)?;
+        fill(stream, &mut head, stopped, first_frame_by, || ())?;
 
         // `place` is the range of the frame, counted from the start of its head. It is `None` for a bad length, which
         // is thus found before the frame is buffered. Then pass on an empty frame, which the replica refuses as
@@ -167,23 +167,30 @@ fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take
         frame.clear();
         frame.extend(head);
         frame.resize(place.end, 0);
-        fill(stream, &mut frame[HEAD_BYTES..], stopped, first_frame_by)?;
+        fill(stream, &mut frame[HEAD_BYTES..], stopped, first_frame_by, || core.receiving(peer))?;
         first_frame_by = None;
         take(&frame[place]);
     }
 }
 
-/// As `read_exact`, with an end from outside.
+/// As `read_exact`, with an end from outside. It calls `on_slow` now and then while bytes trickle in.
 fn fill(
     mut stream: &TcpStream,
     mut into: &mut [u8],
     stopped: &AtomicBool,
     deadline: Option<std::time::Instant>,
+    on_slow: impl Fn(),
 ) -> io::Result<()> {
+    let mut arrival = Arrival::default();
     while !into.is_empty() {
         match stream.read(into) {
             Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-            Ok(read) => into = &mut into[read..],
+            Ok(read) => {
+                into = &mut into[read..];
+                if !into.is_empty() && arrival.note_bytes() {
+                    on_slow();
+                }
+            }
             Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) => {}
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),

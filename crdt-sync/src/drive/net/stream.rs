@@ -7,11 +7,33 @@
 //! for bytes that nobody sends, and take the frames that follow for a part of this one.
 
 use std::ops::Range;
+use std::time::{Duration, Instant};
 
 use crate::wire::frame::outdated::OPEN_HEAD;
 
 /// Bytes in front of a frame.
 pub(super) const HEAD_BYTES: usize = 8;
+
+/// How often the replica hears of a frame that is still arriving.
+const REPORT_EVERY: Duration = Duration::from_millis(500);
+
+/// Times the arrival of one frame, as on a slow line that takes longer than the replica waits for a silent peer.
+#[derive(Default)]
+pub(super) struct Arrival {
+    report_at: Option<Instant>,
+}
+
+impl Arrival {
+    /// Notes that more bytes of the frame have come. Returns whether it is time to tell the replica.
+    pub(super) fn note_bytes(&mut self) -> bool {
+        let now = Instant::now();
+        let is_due = self.report_at.is_some_and(|at| at <= now);
+        if is_due || self.report_at.is_none() {
+            self.report_at = Some(now + REPORT_EVERY);
+        }
+        is_due
+    }
+}
 
 /// What stands in front of a frame of that length.
 pub(super) fn head(length: usize) -> [u8; HEAD_BYTES] {

@@ -10,7 +10,7 @@ mod tls;
 mod turn;
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
@@ -30,7 +30,7 @@ pub(crate) use tls::server as server_tls;
 
 use self::turn::Turn;
 use super::backoff::Backoff;
-use super::stream::{HEAD_BYTES, head, place};
+use super::stream::{Arrival, HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::link::Outgoing;
@@ -189,8 +189,11 @@ async fn frames(
     certificate: Option<Vec<u8>>,
     up: impl FnOnce(&mut AnyReplica, PeerId) + Send + 'static,
 ) -> io::Result<()> {
-    let (outgoing, incoming) = Framed::new(stream, Frames { bytes_max: core.limits.frame_bytes_max }).split();
+    let link = Arc::new(OnceLock::new());
+    let frames = Frames { core, link: Arc::clone(&link), arrival: Arrival::default() };
+    let (outgoing, incoming) = Framed::new(stream, frames).split();
     let prepare: Prepare = Box::new(move |replica, peer, _| {
+        link.get_or_init(|| peer);
         if let Some(certificate) = certificate {
             replica.set_certificate(peer, certificate);
         }
@@ -199,32 +202,42 @@ async fn frames(
     run(core, incoming, outgoing, prepare, &()).await
 }
 
-/// Cuts a byte stream into frames.
-struct Frames {
-    bytes_max: usize,
+/// Cuts a byte stream into frames, and tells the node of one that takes long to arrive.
+struct Frames<'a> {
+    core: &'a Arc<Driver>,
+    /// It is set before the first byte is read.
+    link: Arc<OnceLock<PeerId>>,
+    arrival: Arrival,
 }
 
-impl Decoder for Frames {
+impl Decoder for Frames<'_> {
     type Item = Bytes;
     type Error = io::Error;
 
     fn decode(&mut self, from: &mut BytesMut) -> io::Result<Option<Bytes>> {
         let Some(head) = from.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
         // Checked before the frame is buffered.
-        let Some(place) = place(*head, self.bytes_max) else {
+        let Some(place) = place(*head, self.core.limits.frame_bytes_max) else {
             from.clear();
             return Ok(Some(Bytes::new()));
         };
         let whole = place.end;
         if from.len() < whole {
             from.reserve(whole - from.len());
+            if self.arrival.note_bytes()
+                && let Some(&peer) = self.link.get()
+            {
+                self.core.post(move |core| core.receiving(peer));
+            }
             return Ok(None);
         }
+
+        self.arrival = Arrival::default();
         Ok(Some(from.split_to(whole).freeze().slice(place)))
     }
 }
 
-impl Encoder<Vec<u8>> for Frames {
+impl Encoder<Vec<u8>> for Frames<'_> {
     type Error = io::Error;
 
     fn encode(&mut self, frame: Vec<u8>, to: &mut BytesMut) -> io::Result<()> {

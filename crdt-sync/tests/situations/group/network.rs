@@ -22,6 +22,10 @@ pub(super) struct Network {
     pub(super) replicas: Vec<Replica<Data>>,
     /// How much longer the frames from one replica to another take.
     pub(super) lag_ms: BTreeMap<(usize, usize), u64>,
+    /// The replica whose lines bring only so many bytes in a millisecond.
+    pub(super) slow: Option<(usize, u64)>,
+    /// Until when each of its lines is busy.
+    busy_until: BTreeMap<PeerId, u64>,
     /// Replicas that take no input and send nothing, although their links stay up.
     pub(super) hung: BTreeSet<usize>,
     /// Pairs between which all frames are lost, although their links stay up.
@@ -73,6 +77,8 @@ impl Network {
         let mut network = Self {
             replicas: Vec::new(),
             lag_ms: BTreeMap::new(),
+            slow: None,
+            busy_until: BTreeMap::new(),
             hung: BTreeSet::new(),
             silent: BTreeSet::new(),
             pushes: BTreeSet::new(),
@@ -191,7 +197,12 @@ impl Network {
             } else if transmit.frame[1] == GROUP {
                 self.group_bytes += transmit.frame.len();
             }
-            let arrives = self.time + 1 + self.lag_ms.get(&(at, to)).unwrap_or(&0);
+            let mut arrives = self.time + 1 + self.lag_ms.get(&(at, to)).unwrap_or(&0);
+            if let Some((_, bytes_per_ms)) = self.slow.filter(|(slow, _)| *slow == to) {
+                let busy_until = self.busy_until.entry(transmit.peer).or_default();
+                *busy_until = arrives.max(*busy_until) + transmit.frame.len() as u64 / bytes_per_ms;
+                arrives = *busy_until;
+            }
             self.frames.entry(arrives).or_default().push(Frame { to, link: transmit.peer, bytes: transmit.frame });
         }
 
@@ -213,6 +224,12 @@ impl Network {
                 let is_lost = self.hung.contains(&to) || self.silent.contains(&pair(one, other));
                 if !is_lost && self.links.get(&pair(one, other)) == Some(&link) {
                     self.input(to, |replica, now| replica.handle_message(link, &bytes, now)).unwrap();
+                }
+            }
+            if let Some((slow, _)) = self.slow.filter(|_| self.time.is_multiple_of(500)) {
+                let now = self.now();
+                for (link, _) in self.busy_until.iter().filter(|(_, until)| **until > self.time) {
+                    self.replicas[slow].note_receiving(*link, now);
                 }
             }
             for at in 0..self.replicas.len() {

@@ -72,3 +72,23 @@ fn a_member_that_hangs_delays_a_newcomer_only_for_a_while() {
         network.within(4_000, |network| network.have([3], &dots));
     }
 }
+
+/// One frame took longer than a member may be silent, so the newcomer turned to the next one, and so on.
+#[test]
+fn a_newcomer_on_a_slow_line_loads_the_state_once() {
+    let newcomer = 3;
+    // At the lower rate, the sender hears nothing for longer than a repair may be idle.
+    for (log_bytes_max, bytes_per_ms) in [(0, 5), (1 << 20, 5), (0, 1), (1 << 20, 1)] {
+        let mut network = Network::new(newcomer + 1, |config| config.limits.log_bytes_max = log_bytes_max);
+        network.link_all(0..newcomer);
+        network.pass(1_000);
+        let state = fill(&mut network, 40);
+
+        network.slow = Some((newcomer, bytes_per_ms));
+        network.link_all(0..newcomer + 1);
+        network.pass(3 * state / bytes_per_ms);
+        let bytes = traffic(&network, newcomer);
+        assert!(network.have([newcomer], network.replicas[0].received()));
+        assert!(bytes < state * 3 / 2, "{bytes} bytes for a state of {state}");
+    }
+}
