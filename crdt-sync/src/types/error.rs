@@ -129,8 +129,9 @@ pub enum EditError {
     Contradicted,
     /// The id can't be retired: it is one of the [voters](crate::Config::voters), or commits are written in its name.
     InUse,
-    /// An entry with its keys is too large to be sent: above 512 KiB, or above what
-    /// [`frame_bytes_max`](crate::Limits::frame_bytes_max) allows. Split it, or store it elsewhere.
+    /// A value with its keys is above 512 KiB or above what [`frame_bytes_max`](crate::Limits::frame_bytes_max) allows, or is
+    /// nested deeper than 64 levels. Or a commit is above [`record_bytes_max`](crate::Limits::record_bytes_max) or
+    /// [`record_dots_max`](crate::Limits::record_dots_max). Split it, or store it elsewhere.
     TooLarge,
     /// Too many edits of this replica wait until others have them: the [`window`](crate::Config::window) is full. Try again
     /// when the others have caught up. `Node::replicas` shows who lacks the edits.
@@ -176,7 +177,10 @@ impl fmt::Display for EditError {
             Self::Unreadable { reason } => crdt_core::EditError::Unreadable { reason }.fmt(f),
             Self::Forbidden => write!(f, "the commit is forbidden, as this replica may only read at its server"),
             Self::InUse => write!(f, "the id can't be retired, as voters or commits need it"),
-            Self::TooLarge => write!(f, "an entry with its keys is too large to be sent to peers"),
+            Self::TooLarge => f.write_str(
+                "too large: a value with its keys may have 512 KiB and 64 levels, and a whole commit by default 256 KiB \
+                 (`record_bytes_max`) and 65,536 entries (`record_dots_max`)",
+            ),
             Self::Red => write!(f, "only a commit can write red data"),
             Self::WindowFull { unacked } => {
                 write!(f, "{unacked} earlier edits have not reached enough other replicas yet")

@@ -217,3 +217,23 @@ fn a_small_question_has_no_endless_answer() {
     }
     assert!(rounds > 3, "{rounds}");
 }
+
+#[test]
+fn the_refusal_of_a_large_value_or_commit_names_its_limit() {
+    let mut net = crate::asking::scope(3, 3);
+    net.pass(15_000);
+    let now = net.now();
+    let replica = &mut net.replicas[0].0;
+    let limits = replica.config().limits.clone();
+    let mut commit = |bytes: usize| {
+        let by = now.steady + std::time::Duration::from_mins(1);
+        replica.propose(now, by, |shop| Ok::<_, ()>(shop.note().write("x".repeat(bytes)))).map(drop)
+    };
+
+    let refusal = commit(limits.record_bytes_max).unwrap_err().to_string();
+    assert!(refusal.contains(&format!("commit by default {} KiB", limits.record_bytes_max >> 10)), "{refusal}");
+    assert_eq!(commit(limits.record_bytes_max - 1_024), Ok(()));
+
+    let refusal = replica.edit(now, |shop| shop.note().write("x".repeat(1_000_000))).err().unwrap().to_string();
+    assert!(refusal.contains(&format!("may have {} KiB", crdt_core::codec::VALUE_BYTES_MAX >> 10)), "{refusal}");
+}

@@ -175,7 +175,7 @@ impl From<CloseReason> for Reply {
 impl From<NodeError> for Reply {
     fn from(error: NodeError) -> Self {
         match error {
-            NodeError::Refused(EditError::TooLarge) => Self::too_large("a value is too large, or nested too deeply"),
+            NodeError::Refused(EditError::TooLarge) => Self::too_large(EditError::TooLarge),
             NodeError::Refused(EditError::NoOrder) => Self::no_voters(),
             NodeError::Refused(_) | NodeError::StoreStalled | NodeError::Closed => Self::unavailable(error),
             // It names files, which are no concern of clients.

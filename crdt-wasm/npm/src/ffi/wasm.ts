@@ -28,7 +28,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   DISPOSED: "the document was disposed",
   BAD_BYTES: "the bytes are damaged or not from crdt-wasm",
   UNSUPPORTED_FORMAT: "these bytes were written by a newer version: keep them, and update crdt-wasm",
-  TOO_LARGE: "too large to be sent",
+  TOO_LARGE: "too large to be sent: a value with its keys may have 512 KiB, and a whole commit 256 KiB and 65,536 entries",
   BAD_VALUE: "a document cannot hold this value",
   OUT_OF_RANGE: "a number is negative, too large, or not an integer",
   SCHEMA: "field type not allowed here",
