@@ -827,3 +827,21 @@ fn a_home_without_other_members_is_all_that_a_tab_waits_for() {
     net.pass(200);
     assert_matches!(&answers(&mut net, page)[..], [(_, Outcome::Acked(_))]);
 }
+
+/// A tab named itself among the replicas that it knows, so its server waited for it for a day after it had gone.
+#[test]
+fn nobody_waits_for_a_tab_that_was_open_for_long() {
+    let (home, other, page) = (0, 1, 2);
+    let role = crdt_sync::Role::Tab;
+    let mut net = Net::with(3, |at, config| if at == page { Config { role, ..config } } else { config });
+    net.link(home, other);
+    net.link(home, page);
+    put(&mut net, page, "milk");
+    net.pass(70_000);
+    net.cut(home, page);
+
+    put(&mut net, home, "eggs");
+    acknowledge(&mut net, home, Ack::Active, 1_000);
+    net.pass(1_000);
+    assert_matches!(&answers(&mut net, home)[..], [(_, Outcome::Acked(_))]);
+}

@@ -275,13 +275,18 @@ impl<S: Model> Replica<S> {
     }
 
     /// Notes what a peer says that other replicas have, and advances stability.
-    pub(super) fn take_known(&mut self, rows: Vec<(ReplicaId, DotSet)>, now: Now) -> Result<(), FrameError> {
+    pub(super) fn take_known(
+        &mut self,
+        from: PeerId,
+        rows: Vec<(ReplicaId, DotSet)>,
+        now: Now,
+    ) -> Result<(), FrameError> {
         for (_, known) in &rows {
             self.view().check_jump(known)?;
         }
         for (replica, known) in rows {
             self.check_identity(&known, now);
-            if replica == self.id() {
+            if replica == self.id() || self.links.get(from).is_some_and(|peer| peer.is_tab(replica)) {
                 continue;
             }
             self.roster.hearsay(replica, &known, now.steady, &self.config.limits);

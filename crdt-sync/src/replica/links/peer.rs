@@ -299,6 +299,11 @@ impl Peer {
         self.open.as_ref().is_some_and(|open| open.replica == replica)
     }
 
+    /// Returns whether a tab with this id is at the other end. What it says of itself must not make it count.
+    pub(crate) fn is_tab(&self, replica: ReplicaId) -> bool {
+        self.member().is_none() && self.is(replica)
+    }
+
     /// Returns when to introduce this side again. That is never on a link that loses nothing.
     pub(crate) fn greet_again(&self) -> Option<Steady> {
         let unheard = self.open.is_none() && !self.closed && self.kind == LinkKind::Datagram;

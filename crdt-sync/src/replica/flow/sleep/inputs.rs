@@ -140,7 +140,8 @@ impl<S: Model> Sleeping<S> {
         let rank = view!(self).rank(from);
         for (replica, has) in rows {
             let may_tell = rank == Rank::Server || rank == Rank::Writer && !view!(self).is_reserved(*replica);
-            if may_tell && *replica != self.id() {
+            let is_tab = self.links.get(from).is_some_and(|peer| peer.is_tab(*replica));
+            if may_tell && !is_tab && *replica != self.id() {
                 self.roster.hearsay(*replica, has, now.steady, &self.config.limits);
             }
         }
