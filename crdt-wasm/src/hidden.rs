@@ -147,7 +147,10 @@ pub fn shown_version(doc: u32, version: &[u8]) -> Vec<u8> {
 /// The state with its hidden data, and without the id of its scope.
 #[wasm_bindgen]
 pub fn encode_exact(doc: u32) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| Ok(out.raw(&doc.replica.state().encode_checked()))))
+    bytes(|out| {
+        out.raw(&with(doc, |doc| Ok(doc.replica.state().encode_checked()))?);
+        Ok(())
+    })
 }
 
 impl Doc {

@@ -76,9 +76,9 @@ fn keys_and_nested_values_are_read_back_too() {
     let node = open::<Fleet>();
     let stamp = Timestamp::new(1, 0);
     let refusals = [
-        node.edit(|fleet| _ = fleet.by_name().entry("db").write(untagged_host())).wait(),
+        node.edit(|fleet| fleet.by_name().entry("db").write(untagged_host())).wait(),
         node.edit(|fleet| _ = fleet.by_host().entry(untagged_host()).insert(1)).wait(),
-        node.edit(|fleet| _ = fleet.optional().insert(stamp, 1, (1, Some(untagged_host())))).wait(),
+        node.edit(|fleet| fleet.optional().insert(stamp, 1, (1, Some(untagged_host())))).wait(),
     ];
     for refusal in refusals {
         assert_matches!(refusal, Err(NodeError::Refused(EditError::Unreadable { .. })));
@@ -111,7 +111,7 @@ fn stored<T: Custom>(element: &T) -> Causal<OrSet<T>> {
     let mut untyped = Causal::<OrSet<crdt_core::Value>>::new();
     let value = crdt_core::Element::to_value(element);
     let (delta, _) = untyped.edit(&mut Writer::new(ReplicaId::from_u128(1)), |set| set.insert(value));
-    Delta::<OrSet<T>>::decode(&delta.encode()).unwrap();
+    assert!(Delta::<OrSet<T>>::decode(&delta.encode()).is_ok());
     Causal::decode(&untyped.encode()).unwrap()
 }
 

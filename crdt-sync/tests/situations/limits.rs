@@ -227,7 +227,12 @@ fn the_refusal_of_a_large_value_or_commit_names_its_limit() {
     let limits = replica.config().limits.clone();
     let mut commit = |bytes: usize| {
         let by = now.steady + std::time::Duration::from_mins(1);
-        replica.propose(now, by, |shop| Ok::<_, ()>(shop.note().write("x".repeat(bytes)))).map(drop)
+        replica
+            .propose(now, by, |shop| {
+                shop.note().write("x".repeat(bytes));
+                Ok::<_, ()>(())
+            })
+            .map(drop)
     };
 
     let refusal = commit(limits.record_bytes_max).unwrap_err().to_string();
