@@ -58,7 +58,6 @@ mod results;
 
 pub(crate) use fields::LackedFields;
 pub use migrator::{Migrator, Missed, Need, OldFieldsCache};
-pub(crate) use replaced::replaced_dots;
 
 use alloc::vec::Vec;
 

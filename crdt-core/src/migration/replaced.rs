@@ -20,7 +20,8 @@ use super::record::{Record, bytes_of, element_of, numbers_of};
 use crate::collections::hash::xxh3_64;
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
-use crate::{Document, Dot, DotSet, DotStore, Kind, Node, Value};
+use crate::visibility::PackedArrays;
+use crate::{Causal, Document, Dot, DotSet, DotStore, Kind, Node, ReplicaId, Value};
 
 const FORMAT: u8 = 2;
 
@@ -63,7 +64,7 @@ fn key_of(names: &[u8], kind: Kind) -> u64 {
 }
 
 /// Returns the live dots of the fields that migrations have replaced, apart from those that the shape still has.
-pub(crate) fn replaced_dots<S: DotStore>(held: &Indexed<S>, shape: &Shape) -> DotSet {
+fn replaced_dots<S: DotStore>(held: &Indexed<S>, shape: &Shape) -> DotSet {
     let live = held.live.to_dot_set();
     let shown = keys_in(shape, &[]);
     let mut replaced = Vec::new();
@@ -86,6 +87,25 @@ pub(crate) fn replaced_dots<S: DotStore>(held: &Indexed<S>, shape: &Shape) -> Do
         }
     }
     dots
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Makes a copy for other people, without what [`erase_hidden`](crate::Edit::erase_hidden) removes, without the fields that migrations have
+    /// replaced, and without the replaced numbers of packed arrays. It writes those arrays anew, so take a
+    /// [`shown_part`](Self::shown_part) for a fork that you will merge back.
+    #[must_use]
+    pub fn without_hidden(&self, shape: &Shape) -> Self {
+        self.visible_copy(shape, PackedArrays::Rewrite, &replaced_dots(&self.held, shape))
+    }
+
+    /// Makes a copy that has never seen the hidden entries and replaced fields. Unlike [`without_hidden`](Self::without_hidden), it
+    /// has no edit of its own, so it can be restored, and merging it back erases nothing. Packed arrays keep their replaced numbers.
+    ///
+    /// All entries of `writer` stay. Pass that of a fork, so that its deletions still win.
+    #[must_use]
+    pub fn shown_part(&self, shape: &Shape, writer: Option<ReplicaId>) -> Self {
+        self.never_hidden(shape, writer, replaced_dots(&self.held, shape))
+    }
 }
 
 impl Migration {

@@ -21,7 +21,6 @@ use alloc::vec::Vec;
 use super::{Located, Verdict};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
-use crate::migration::replaced_dots;
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
@@ -175,22 +174,9 @@ impl<S: DotStore> Causal<S> {
         hidden.iter().any(|(item, _)| self.seen.contains(*item))
     }
 
-    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes, without the fields that migrations have
-    /// replaced, and without the replaced numbers of packed arrays. It writes those arrays anew, so take a
-    /// [`shown_part`](Self::shown_part) for a fork that you will merge back.
-    #[must_use]
-    pub fn without_hidden(&self, shape: &Shape) -> Self {
-        self.visible_copy(shape, PackedArrays::Rewrite, &replaced_dots(&self.held, shape))
-    }
-
-    /// Makes a copy that has never seen the hidden entries and replaced fields. Unlike [`without_hidden`](Self::without_hidden), it
-    /// has no edit of its own, so it can be restored, and merging it back erases nothing. Packed arrays keep their replaced numbers.
-    ///
-    /// All entries of `writer` stay. Pass that of a fork, so that its deletions still win.
-    #[must_use]
-    pub fn shown_part(&self, shape: &Shape, writer: Option<ReplicaId>) -> Self {
+    /// Copies this state as if it had never seen the hidden entries, apart from those of `writer`, nor the dots of `unseen`.
+    pub(crate) fn never_hidden(&self, shape: &Shape, writer: Option<ReplicaId>, mut unseen: DotSet) -> Self {
         let hidden = HiddenEntries::find(&self.held, shape, &|_| true);
-        let mut unseen = replaced_dots(&self.held, shape);
         unseen.union_with(&hidden.of_other_types);
         unseen.union_with(&hidden.red);
         for (_, dots) in hidden.removable {
