@@ -207,7 +207,7 @@ pub use data::change::Outline;
 #[doc(hidden)]
 pub use migration::{Need, OldFieldsCache};
 
-// The names that the first page shows. `cargo xtask ship "released API"` bounds their number.
+// The names that the first page shows.
 pub use clock::dot::ReplicaId;
 pub use clock::hybrid::{HybridClock, Timestamp};
 pub use clock::vector::{Causality, VersionVector};
