@@ -2,6 +2,7 @@
 
 use core::fmt;
 
+use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
@@ -17,8 +18,15 @@ pub struct ConvertError {
     /// That part, if it was being read.
     pub value: Option<Value>,
     pub(crate) why: String,
-    /// The field that a struct needs, if its absence is the reason.
-    pub(crate) missing_field: Option<&'static str>,
+    /// The name that the type needs, if its absence is the reason.
+    pub(crate) expected: Option<Box<Expected>>,
+}
+
+/// A name that a type needs, and has not found in the data.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Expected {
+    Field(&'static str),
+    Variant { found: String, known: &'static [&'static str] },
 }
 
 impl ConvertError {
@@ -31,7 +39,7 @@ impl ConvertError {
 
 impl From<PlainError> for ConvertError {
     fn from(mut error: PlainError) -> Self {
-        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string(), missing_field: None }
+        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string(), expected: None }
     }
 }
 
@@ -51,7 +59,7 @@ impl core::error::Error for ConvertError {}
 
 impl serde::ser::Error for ConvertError {
     fn custom<T: fmt::Display>(message: T) -> Self {
-        Self { path: Vec::new(), value: None, why: message.to_string(), missing_field: None }
+        Self { path: Vec::new(), value: None, why: message.to_string(), expected: None }
     }
 }
 
@@ -61,6 +69,13 @@ impl serde::de::Error for ConvertError {
     }
 
     fn missing_field(field: &'static str) -> Self {
-        Self { missing_field: Some(field), ..serde::de::Error::custom(format_args!("missing field `{field}`")) }
+        let message = serde::de::value::Error::missing_field(field);
+        Self { expected: Some(Box::new(Expected::Field(field))), ..serde::de::Error::custom(message) }
+    }
+
+    fn unknown_variant(found: &str, known: &'static [&'static str]) -> Self {
+        let message = serde::de::value::Error::unknown_variant(found, known);
+        let expected = Expected::Variant { found: found.into(), known };
+        Self { expected: Some(Box::new(expected)), ..serde::de::Error::custom(message) }
     }
 }

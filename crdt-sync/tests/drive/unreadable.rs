@@ -1,6 +1,7 @@
 //! Values of a user's type that serde does not read back.
 
 use std::assert_matches;
+use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::time::Duration;
 
@@ -29,6 +30,19 @@ elements! {
     #[serde(untagged)]
     enum Size { Small(u8), Large(u64) }
     enum Route { Via { first: Host, #[serde(skip_serializing_if = "String::is_empty")] note: String } }
+    struct Flattened { id: u8, #[serde(flatten)] host: Host, #[serde(flatten)] rest: Renamed }
+    #[serde(tag = "kind")]
+    enum Tagged { Pool { hosts: Vec<Host>, #[serde(skip_serializing_if = "BTreeMap::is_empty")] notes: BTreeMap<String, u8> } }
+    #[serde(rename_all(serialize = "lowercase"))]
+    enum Tier { Gold, Silver }
+    struct Plan {
+        #[serde(skip_serializing_if = "is_silver")] tier: Tier,
+        #[serde(skip_serializing_if = "Clone::clone")] is_on: bool,
+    }
+}
+
+fn is_silver(tier: &Tier) -> bool {
+    *tier == Tier::Silver
 }
 
 crdt_core::fields! {
@@ -121,6 +135,37 @@ fn stored_values_with_renamed_or_nested_missing_fields_are_read() {
     assert!(stored(&renamed).contains(&renamed));
     let route = Route::Via { first: untagged_host(), note: String::new() };
     assert!(stored(&route).contains(&route));
+}
+
+#[track_caller]
+fn assert_kept_and_reported<T: Custom>(element: &T) {
+    let set = stored(element);
+    assert!(set.contains(element), "{element:?}");
+    assert_eq!(set.mismatches().len(), 1);
+}
+
+#[test]
+fn stored_values_are_read_within_flattened_fields_and_tagged_enums() {
+    let rest = Renamed { host_name: "db".into(), port: 7 };
+    assert_kept_and_reported(&Flattened { id: 1, host: untagged_host(), rest });
+
+    let tagged = Host { name: "web".into(), tags: vec!["eu".into()] };
+    let hosts = [vec![tagged], vec![untagged_host(); 100]].concat();
+    assert_kept_and_reported(&Tagged::Pool { hosts, notes: BTreeMap::new() });
+}
+
+#[test]
+fn stored_values_with_a_renamed_or_omitted_variant_are_read() {
+    assert_kept_and_reported(&Plan { tier: Tier::Gold, is_on: false });
+    assert_kept_and_reported(&Plan { tier: Tier::Silver, is_on: true });
+}
+
+#[test]
+fn no_guess_makes_an_element_of_a_value_that_the_type_cannot_have_written() {
+    let mut untyped = Causal::<OrSet<crdt_core::Value>>::new();
+    let value = crdt_core::Element::to_value(&untagged_host());
+    let _ = untyped.edit(&mut Writer::new(ReplicaId::from_u128(1)), |set| set.insert(value));
+    assert!(Causal::<OrSet<Flattened>>::decode(&untyped.encode()).is_err());
 }
 
 #[test]

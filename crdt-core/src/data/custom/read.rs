@@ -7,7 +7,6 @@ use serde::de::{self, DeserializeSeed, Deserializer, Error, Visitor};
 use serde::forward_to_deserialize_any;
 
 use crate::data::convert_error::ConvertError;
-use crate::data::custom::recover::{self, TO_GUESS};
 use crate::data::custom::{ITEM_ID, OFFERED_ID};
 use crate::value::convert::integer;
 use crate::value::unwrap_some;
@@ -68,7 +67,6 @@ impl<'de> Deserializer<'de> for Read {
                     visitor,
                 )
             }
-            Value::Record(fields) if fields.get(TO_GUESS).is_some() => recover::read_struct(fields, names, visitor),
             other => Read(other).deserialize_any(visitor),
         }
     }
@@ -143,7 +141,7 @@ impl<'de> Deserializer<'de> for Read {
     ) -> Result<V::Value, ConvertError> {
         match self.0 {
             Value::Text(name) => visitor.visit_enum(Variant { name, content: None }),
-            Value::Record(fields) if fields.iter().filter(|(name, _)| is_data(name)).count() == 1 => {
+            Value::Record(fields) if fields.len() == 1 + usize::from(fields.get(OFFERED_ID).is_some()) => {
                 let only = own_fields(fields).next().map(|(name, content)| Variant { name, content: Some(content) });
                 visitor.visit_enum(only.expect("there is one"))
             }
@@ -172,15 +170,10 @@ impl<'de> Deserializer<'de> for Read {
     }
 }
 
-/// Iterates over the fields of a record that are data.
-pub(super) fn own_fields(fields: Fields) -> impl Iterator<Item = (String, Value)> {
-    fields.into_iter().filter(|(name, _)| is_data(name))
-}
-
-/// Returns false for the fields that are added before reading. By `OFFERED_ID`, a user's struct with the field `$itemId`
-/// learns the id of its item.
-fn is_data(name: &str) -> bool {
-    name != OFFERED_ID && name != TO_GUESS
+/// Iterates over the fields of a record without `OFFERED_ID`. That field is no data: it is added to each item of a list
+/// before reading, so that a user's struct with the field `$itemId` can learn the id of its item.
+fn own_fields(fields: Fields) -> impl Iterator<Item = (String, Value)> {
+    fields.into_iter().filter(|(name, _)| name != OFFERED_ID)
 }
 
 struct Items(core::iter::Enumerate<alloc::vec::IntoIter<Value>>);
@@ -312,11 +305,7 @@ impl<'de> de::VariantAccess<'de> for Content {
         self.read()?.deserialize_any(visitor)
     }
 
-    fn struct_variant<V: Visitor<'de>>(
-        self,
-        names: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, ConvertError> {
-        self.read()?.deserialize_struct("", names, visitor)
+    fn struct_variant<V: Visitor<'de>>(self, _: &'static [&'static str], visitor: V) -> Result<V::Value, ConvertError> {
+        self.read()?.deserialize_any(visitor)
     }
 }

@@ -1,173 +1,212 @@
-//! Reads stored values of a `Custom` type that its own `Deserialize` refuses, as a field was left out or written under
-//! another name. Releases up to `90405b14` have accepted such writes.
+//! Reads stored values of a `Custom` type that its own `Deserialize` refuses, as a field was left out, or a field or a
+//! variant was written under another name. Releases up to `90405b14` have accepted such writes.
 //!
-//! The missing fields are guessed. That is safe, as a result counts only if it is encoded as exactly the stored value.
+//! A search corrects the value by what each of serde's errors names. It cannot ask for the type of a missing field, as
+//! serde hides that within a flattened field or a tagged enum. Guessing is safe, as a result counts only if it is encoded
+//! as exactly the stored value.
 
+use core::ops::ControlFlow;
+
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use serde::de::value::{MapDeserializer, SeqDeserializer, StrDeserializer};
-use serde::de::{Deserializer, IntoDeserializer, Visitor};
-use serde::forward_to_deserialize_any;
-
 use super::Custom;
 use super::read::Read;
-use crate::data::convert_error::ConvertError;
+use super::spell::Spell;
+use crate::codec::DEPTH_MAX;
+use crate::data::convert_error::{ConvertError, Expected};
 use crate::{Element as _, Fields, Value};
 
-/// The field of a record that lists the names to guess. Only a struct sees it.
-pub(super) const TO_GUESS: &str = "\0guess";
+/// A search reads at most so many bytes in all, as the value may come from anyone.
+const SEARCH_BYTES_MAX: usize = 16 << 20;
 
-/// Each name costs one more reading of the value, which may come from anyone.
-const NAMES_MAX: usize = 16;
+/// Each reading counts as at least so many bytes, so that a search makes about a thousand at most.
+const READING_BYTES_MIN: usize = 16 << 10;
+
+/// Each correction takes room on the stack.
+const CORRECTIONS_MAX: usize = 64;
 
 /// Returns the element that is encoded as this value outside of structs, if it finds one.
 pub(super) fn element_encoded_as<T: Custom>(stored: &Value) -> Option<T> {
-    let mut names = Vec::new();
-    let mut attempt = stored.clone();
-    loop {
-        let error = match T::deserialize(Read(attempt)) {
-            Ok(read) if names.is_empty() || read.to_released_value() == *stored => return Some(read),
-            Ok(_) => return None,
-            Err(error) => error,
-        };
-
-        let name = Value::from(error.missing_field?);
-        if names.contains(&name) || names.len() == NAMES_MAX {
-            return None;
+    match T::deserialize(Read(stored.clone())) {
+        Ok(read) => Some(read),
+        Err(error) => {
+            let mut search = Search { stored, bytes_left: SEARCH_BYTES_MAX, corrections: 0 };
+            search.correct(stored, &error).break_value()?
         }
-        names.push(name);
-        attempt = with_names_to_guess(stored, &names)?;
     }
 }
 
-/// Adds the field [`TO_GUESS`] to each record in a value. Returns `None` if one has that field already.
-fn with_names_to_guess(value: &Value, names: &[Value]) -> Option<Value> {
-    match value {
-        Value::List(items) => {
-            items.iter().map(|item| with_names_to_guess(item, names)).collect::<Option<_>>().map(Value::List)
+/// A step ends the search with the element, or with `None` if it may read no more.
+type Step<T, C = ()> = ControlFlow<Option<T>, C>;
+
+struct Search<'a> {
+    stored: &'a Value,
+    bytes_left: usize,
+    /// How many corrections the value at hand has had.
+    corrections: usize,
+}
+
+impl Search<'_> {
+    /// Tries each correction that may remove this error from a value.
+    fn correct<T: Custom>(&mut self, value: &Value, error: &ConvertError) -> Step<T> {
+        if self.corrections == CORRECTIONS_MAX {
+            return ControlFlow::Continue(());
         }
-        Value::Record(fields) => {
-            let mut all = Vec::from([(TO_GUESS, Value::List(names.to_vec()))]);
-            for (name, field) in fields.iter() {
-                all.push((name.as_str(), with_names_to_guess(field, names)?));
+
+        self.corrections += 1;
+        match error.expected.as_deref() {
+            Some(Expected::Field(name)) => {
+                let mut shapes = BTreeSet::new();
+                collect_shapes(value, name, &mut shapes);
+                for shape in shapes {
+                    self.supply_field::<T>(value, error, &shape, name)?;
+                }
             }
-            Fields::new(all).ok().map(Value::Record)
+            Some(Expected::Variant { found, known }) => {
+                let mut known = known.to_vec();
+                known.sort_by_key(|name| !is_similar(name, found));
+                for name in known {
+                    self.attempt::<T>(with_variant_renamed(value, found, name))?;
+                }
+            }
+            None => {}
         }
-        other => Some(other.clone()),
+        self.corrections -= 1;
+        ControlFlow::Continue(())
+    }
+
+    /// Tries to give the missing field `name` to the records that have the fields `shape`. It takes the value of a field
+    /// that the type ignores, or else one that is commonly left out.
+    fn supply_field<T: Custom>(&mut self, value: &Value, error: &ConvertError, shape: &[&str], name: &str) -> Step<T> {
+        if self.ignores::<T>(value, error, shape, name)? {
+            return ControlFlow::Continue(());
+        }
+
+        let mut others = shape.to_vec();
+        others.sort_by_key(|other| !is_similar(other, name));
+        for other in others {
+            if self.ignores::<T>(value, error, shape, other)? {
+                self.attempt::<T>(with_shape_changed(value, shape, &|fields| rename(fields, other, name)))?;
+            }
+        }
+
+        for omitted in commonly_omitted() {
+            self.attempt::<T>(with_field(value, shape, name, &omitted))?;
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Returns whether the error stays the same if this field holds what fits no type, so that it has not been read.
+    fn ignores<T: Custom>(&mut self, value: &Value, error: &ConvertError, shape: &[&str], name: &str) -> Step<T, bool> {
+        let unfit = Value::List(Vec::from([Value::Bytes(Vec::from([0xff]))]));
+        let read = self.read::<T>(with_field(value, shape, name, &unfit))?;
+        ControlFlow::Continue(read.is_err_and(|other| other == *error))
+    }
+
+    /// Reads a corrected value, and corrects it further if that fails.
+    fn attempt<T: Custom>(&mut self, value: Value) -> Step<T> {
+        let spell = Spell { floats_as_text: true, marks_structs: false };
+        match self.read::<T>(value.clone())? {
+            Ok(read) if read.serialize(spell).is_ok_and(|written| written == *self.stored) => {
+                ControlFlow::Break(Some(read))
+            }
+            Ok(_) => ControlFlow::Continue(()),
+            Err(error) => self.correct(&value, &error),
+        }
+    }
+
+    fn read<T: Custom>(&mut self, value: Value) -> Step<T, Result<T, ConvertError>> {
+        let left = value.weigh(DEPTH_MAX).and_then(|bytes| self.bytes_left.checked_sub(bytes.max(READING_BYTES_MIN)));
+        let Some(left) = left else { return ControlFlow::Break(None) };
+        self.bytes_left = left;
+        ControlFlow::Continue(T::deserialize(Read(value)))
     }
 }
 
-/// Reads a struct with the fields `known` from a record that has [`TO_GUESS`]. Each listed field that the record lacks
-/// takes the value of one that the struct does not know, preferably with a similar name. Otherwise it is empty.
-pub(super) fn read_struct<'de, V: Visitor<'de>>(
-    fields: Fields,
-    known: &'static [&'static str],
-    visitor: V,
-) -> Result<V::Value, ConvertError> {
-    let is_listed =
-        |name: &'static str| matches!(fields.get(TO_GUESS), Some(Value::List(names)) if names.contains(&name.into()));
-    let missing: Vec<_> = known.iter().filter(|name| fields.get(name).is_none() && is_listed(name)).collect();
-    let (present, mut unknown): (Vec<_>, Vec<_>) =
-        super::read::own_fields(fields).partition(|(name, _)| known.contains(&name.as_str()));
+/// The values that `skip_serializing_if` commonly leaves out. The last one is no enum's variant, so its error names them.
+fn commonly_omitted() -> [Value; 9] {
+    [
+        Value::List(Vec::new()),
+        Value::Text(String::new()),
+        Value::Int(0),
+        Value::Bool(false),
+        Value::Record(Fields::default()),
+        Value::Null,
+        Value::Int(1),
+        Value::Bool(true),
+        Value::Text("\0".into()),
+    ]
+}
 
-    let mut all: Vec<_> = present.into_iter().map(|(name, value)| (name, Guess(Some(value)))).collect();
-    let mut unmatched = Vec::new();
-    for name in missing {
-        match unknown.iter().position(|(other, _)| letters(other).eq(letters(name))) {
-            Some(at) => all.push((String::from(*name), Guess(Some(unknown.remove(at).1)))),
-            None => unmatched.push(*name),
-        }
+/// Returns whether two names differ only as `snake_case` and `camelCase` do.
+fn is_similar(one: &str, other: &str) -> bool {
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        name.chars().filter(|char| char.is_alphanumeric()).map(|char| char.to_ascii_lowercase())
     }
-    all.extend(unmatched.into_iter().map(|name| (name.into(), Guess(unknown.pop().map(|(_, value)| value)))));
-    visitor.visit_map(MapDeserializer::new(all.into_iter()))
+    letters(one).eq(letters(other))
 }
 
-/// Returns what `snake_case` and `camelCase` of a name have in common.
-fn letters(name: &str) -> impl Iterator<Item = char> {
-    name.chars().filter(|char| char.is_alphanumeric()).map(|char| char.to_ascii_lowercase())
-}
-
-/// A stored value, or else the empty value of whatever type is asked for.
-struct Guess(Option<Value>);
-
-impl IntoDeserializer<'_, ConvertError> for Guess {
-    type Deserializer = Self;
-
-    fn into_deserializer(self) -> Self {
-        self
+/// Collects the *shape* of each record that lacks a field: the names of those that it has.
+fn collect_shapes<'v>(value: &'v Value, lacking: &str, shapes: &mut BTreeSet<Vec<&'v str>>) {
+    match value {
+        Value::List(items) => items.iter().for_each(|item| collect_shapes(item, lacking, shapes)),
+        Value::Record(fields) => {
+            if fields.get(lacking).is_none() {
+                shapes.insert(fields.iter().map(|(name, _)| name.as_str()).collect());
+            }
+            fields.iter().for_each(|(_, field)| collect_shapes(field, lacking, shapes));
+        }
+        _ => {}
     }
 }
 
-macro_rules! stored_or {
-    ($($($method:ident)+ => $empty:expr;)+) => {$($(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ConvertError> {
-            Read(self.0.unwrap_or_else(|| $empty)).$method(visitor)
-        }
-    )+)+};
+type Pairs = Vec<(String, Value)>;
+
+/// Sets a field in all records of a shape.
+fn with_field(value: &Value, shape: &[&str], name: &str, field: &Value) -> Value {
+    with_shape_changed(value, shape, &|fields| {
+        fields.retain(|(other, _)| other != name);
+        fields.push((name.into(), field.clone()));
+    })
 }
 
-impl<'de> Deserializer<'de> for Guess {
-    type Error = ConvertError;
-
-    stored_or! {
-        deserialize_any deserialize_option => Value::Null;
-        deserialize_bool => Value::Bool(false);
-        deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128 => Value::Int(0);
-        deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128 => Value::Int(0);
-        deserialize_f32 deserialize_f64 => Value::Int(0);
-        deserialize_str deserialize_string => Value::Text(String::new());
-        deserialize_bytes deserialize_byte_buf => Value::Bytes(Vec::new());
-        deserialize_seq deserialize_map => Value::List(Vec::new());
-    }
-
-    forward_to_deserialize_any! { char unit unit_struct identifier ignored_any }
-
-    fn deserialize_newtype_struct<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        visitor: V,
-    ) -> Result<V::Value, ConvertError> {
-        visitor.visit_newtype_struct(self)
-    }
-
-    fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, ConvertError> {
-        match self.0 {
-            Some(stored) => Read(stored).deserialize_tuple(len, visitor),
-            None => visitor.visit_seq(SeqDeserializer::new((0..len).map(|_| Self(None)))),
+/// Changes all records of a shape alike, so that a long list of them takes one step.
+fn with_shape_changed(value: &Value, shape: &[&str], change: &dyn Fn(&mut Pairs)) -> Value {
+    rewritten(value, &Value::clone, &|fields| {
+        if fields.iter().map(|(name, _)| name.as_str()).eq(shape.iter().copied()) {
+            change(fields);
         }
-    }
+    })
+}
 
-    fn deserialize_tuple_struct<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        len: usize,
-        visitor: V,
-    ) -> Result<V::Value, ConvertError> {
-        self.deserialize_tuple(len, visitor)
-    }
-
-    fn deserialize_struct<V: Visitor<'de>>(
-        self,
-        name: &'static str,
-        fields: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, ConvertError> {
-        match self.0 {
-            Some(stored) => Read(stored).deserialize_struct(name, fields, visitor),
-            None => self.deserialize_tuple(fields.len(), visitor),
+/// Renames a variant wherever it may stand: as a text, or as the only field of a record.
+fn with_variant_renamed(value: &Value, old: &str, new: &str) -> Value {
+    let leaf = |leaf: &Value| if matches!(leaf, Value::Text(text) if text == old) { new.into() } else { leaf.clone() };
+    rewritten(value, &leaf, &|fields| {
+        if fields.len() == 1 {
+            rename(fields, old, new);
         }
-    }
+    })
+}
 
-    fn deserialize_enum<V: Visitor<'de>>(
-        self,
-        name: &'static str,
-        variants: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, ConvertError> {
-        match self.0 {
-            Some(stored) => Read(stored).deserialize_enum(name, variants, visitor),
-            None => visitor.visit_enum(StrDeserializer::new(variants.first().copied().unwrap_or_default())),
+fn rename(fields: &mut Pairs, old: &str, new: &str) {
+    if let Some((name, _)) = fields.iter_mut().find(|(name, _)| name == old) {
+        *name = new.into();
+    }
+}
+
+/// Copies a value, with a change to each record and to each value that holds no others.
+fn rewritten(value: &Value, leaf: &dyn Fn(&Value) -> Value, record: &dyn Fn(&mut Pairs)) -> Value {
+    match value {
+        Value::List(items) => Value::List(items.iter().map(|item| rewritten(item, leaf, record)).collect()),
+        Value::Record(fields) => {
+            let mut pairs: Pairs =
+                fields.iter().map(|(name, field)| (name.clone(), rewritten(field, leaf, record))).collect();
+            record(&mut pairs);
+            Value::Record(Fields::new(pairs).expect("no change gives a record a name that it has"))
         }
+        other => leaf(other),
     }
 }
