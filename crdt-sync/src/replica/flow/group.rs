@@ -184,16 +184,33 @@ impl<S: Model> Replica<S> {
     /// link to the writer hears the announcement, and asks for pushes.
     #[inline]
     pub(super) fn spare_neighbours(&mut self, writer: ReplicaId, from: PeerId) {
-        if !self.links.has_direct() || self.group.is_bounded() || self.delivery.routes.get(writer).is_some() {
+        if !self.group.has_link(from) || self.group.is_bounded() || self.delivery.routes.get(writer).is_some() {
             return;
         }
-        if self.links.get(from).and_then(Peer::group_member) != Some(writer) {
+        let is_from_writer = self.links.get(from).and_then(Peer::group_member) == Some(writer);
+        if !is_from_writer || self.group.links_off_the_rings().next().is_none() {
             return;
         }
 
         for to in self.open_near_links() {
             if self.group.has_link(to) {
                 self.links.set_pushed(to, &[writer], false);
+            }
+        }
+    }
+
+    /// Stops pushing the records of new writers on the bridges of a bounded group. A mesh needs none of those, but has many
+    /// until its tree has settled. A peer that does need one hears the announcement, and asks for pushes.
+    #[inline]
+    pub(super) fn spare_bridges(&mut self, records: &[Outgoing<S>]) {
+        if !self.group.is_bounded() {
+            return;
+        }
+        for (record, _) in records.iter().filter(|(record, _)| record.own.first == 1) {
+            for to in self.group.links_off_the_rings() {
+                if self.links.get(to).is_some_and(Peer::is_near) {
+                    self.links.set_pushed(to, &[record.own.replica], false);
+                }
             }
         }
     }

@@ -46,6 +46,8 @@ impl<S: Model> Replica<S> {
 
         #[cfg(feature = "drive")]
         self.push_directly(&records);
+        #[cfg(feature = "drive")]
+        self.spare_bridges(&records);
         let is_leaf = self.view().is_leaf();
         for to in self.open_near_links() {
             let pushed = self.push_new(to, &records);

@@ -88,6 +88,11 @@ impl Usage {
 }
 
 impl Group {
+    /// Iterates over the links to members that are no neighbours: the bridges, and the released ones.
+    pub(crate) fn links_off_the_rings(&self) -> impl Iterator<Item = PeerId> {
+        self.links.iter().filter(|(_, link)| !link.usage.is_neighbour()).map(|(id, _)| *id)
+    }
+
     /// Decides anew what each link is needed for, informs the peers of changes, and switches the lanes.
     pub(super) fn review_neighbours(&mut self, cx: &mut Context<'_>) {
         self.follow_tree(cx);

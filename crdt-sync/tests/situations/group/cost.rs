@@ -116,6 +116,21 @@ fn the_first_edit_of_a_writer_reaches_each_peer_three_times_at_most() {
     }
 }
 
+/// Until its tree had settled, a mesh pushed it on the bridges, too.
+#[test]
+fn a_mesh_that_has_just_formed_pushes_a_first_edit_three_times_for_each_peer_at_most() {
+    const MEMBERS: usize = 30;
+    for is_bounded in [false, true] {
+        let mut network = if is_bounded { Network::new(MEMBERS, |_| ()) } else { Network::unbounded(MEMBERS, |_| ()) };
+        network.link_all(0..MEMBERS);
+        network.pass(200);
+        for writer in 0..8 {
+            let copies = copies_of_first_edit(&mut network, writer);
+            assert!(copies <= 3 * (MEMBERS as u64 - 1), "{copies} copies from {writer}, bounded: {is_bounded}");
+        }
+    }
+}
+
 #[test]
 fn a_member_without_a_link_to_the_writer_gets_its_first_edit_soon_and_later_ones_at_once() {
     let mut network = Network::unbounded(16, |_| ());
