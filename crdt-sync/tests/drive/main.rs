@@ -75,6 +75,8 @@ mod roam;
 mod scale;
 #[cfg(feature = "relay")]
 mod seats;
+#[cfg(feature = "tcp")]
+mod slow_lines;
 #[cfg(feature = "documents")]
 mod unreadable;
 #[cfg(feature = "relay")]
@@ -588,6 +590,35 @@ mod tokio_driver {
             let heard = d.spread(1, Duration::from_secs(1)).await;
             assert!(!heard, "nobody acknowledges to a stranger");
             assert!(c.read(|set| !set.contains("not for c")));
+        }
+
+        /// A plain node took the answer of a TLS seed for none, and itself for the first of its group.
+        #[cfg(feature = "foca")]
+        #[tokio::test]
+        async fn a_node_whose_security_does_not_fit_its_seed_is_unauthorized() {
+            let (ours, theirs) = (authority(), authority());
+            let misfits = [
+                ("no TLS", member(&ours, &ours), Security::Plain),
+                ("no TLS at the seed", Security::Plain, member(&ours, &ours)),
+                ("an unknown certificate", member(&ours, &ours), member(&ours, &theirs)),
+                ("an unknown certificate at the seed", member(&ours, &theirs), member(&ours, &ours)),
+            ];
+            for (fault, of_seed, of_new) in misfits {
+                let (seed, new) = (node(), node());
+                let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+                let own = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+                let seeds = [listener.local_addr().unwrap().to_string()];
+                let _listening = tcp::listen(&seed, listener, of_seed);
+                let _members = tcp::join(&new, tcp::Membership::new(own.local_addr().unwrap(), seeds), of_new);
+
+                let refused = async {
+                    while new.health().refusal != Some(crdt_sync::drive::ErrorKind::Unauthorized) {
+                        tokio::time::sleep(Duration::from_millis(5)).await;
+                    }
+                };
+                tokio::time::timeout(Duration::from_mins(1), refused).await.expect(fault);
+                assert!(!new.health().is_well(), "{fault}");
+            }
         }
 
         #[tokio::test]
