@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{COUNTER_MAX, Causal, Document, Dot, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{Authors, COUNTER_MAX, Causal, Document, Dot, DotSet, DotStore, ReplicaId, Writer};
 
 use super::edit::own_run_of;
 use super::receive::News;
@@ -114,8 +114,13 @@ impl Replica<Erased> {
         self.check_editable()?;
         self.close_record(now);
 
-        // A retired id may make no more edits. `last` is the last counter that was used under the chosen id.
-        let is_usable = |(id, _): &(ReplicaId, u64)| !self.roster.retired().contains_key(id);
+        // A retired id may make no more edits. Under one that a tab has signed in with, the edit would count for that tab's
+        // user. `last` is the last counter that was used under an id.
+        let authors = <Erased as Holds<Document>>::as_state(&*self.state).g_set("$authors").map(Authors::new);
+        let is_signed = |next| authors.as_ref().is_some_and(|authors| authors.of(next).is_some());
+        let is_usable = |(id, last): &(ReplicaId, u64)| {
+            !self.roster.retired().contains_key(id) && !Dot::new(*id, last + 1).is_some_and(is_signed)
+        };
         let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
         let (replica, last) = spare.unwrap_or((fresh, 0));
 

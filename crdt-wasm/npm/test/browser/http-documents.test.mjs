@@ -263,6 +263,24 @@ test("the bytes of a version have a checksum only for a client that asks for one
   assert.equal(doc.snapshot().n, 1);
 });
 
+test("a patch does not count for the user who has given an id back", async (context) => {
+  const relay = await startApi(context);
+  const schema = { body: t.text() };
+  const { doc } = relay.client("d", schema);
+  signIn(doc, "ada");
+  await until(() => doc.status.snapshot().identity === "home");
+  doc.root.body.insert(0, "x");
+  await doc.whenSynced();
+  doc.dispose();
+  await relay.get("d");
+
+  for (const value of ["xy", "xyz"]) assert.equal((await relay.patch("d", { body: "text" }, [{ op: "set", path: ["body"], value }])).status, 200);
+  const { doc: reader } = relay.client("d", schema);
+  await reader.whenSynced();
+  assert.deepEqual(authorsOf(reader.root.body).map(({ author }) => author), ["ada", undefined]);
+  assert.equal(Object.keys(reader.inspect().seen).length, 2, "both patches have one id");
+});
+
 test("an edit under a lent id does not count for the user who had it before", async (context) => {
   const relay = await startApi(context);
   const visits = [];
