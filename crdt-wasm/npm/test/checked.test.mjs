@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { copyOf, createDoc, t } from "crdt-wasm";
+import { copyOf, createDoc, createSeed, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { openVersions } from "crdt-wasm/versions";
 
@@ -20,6 +20,7 @@ for (const [name, bytesOf] of Object.entries({
   deltaSince: (doc, _, empty) => doc.deltaSince(empty.version()),
   copyOf: (doc) => copyOf(doc),
   "an exact copy": (doc) => copyOf(doc, { hidden: true }),
+  "a seed": (doc) => createSeed(options.schema, doc.snapshot()),
   "a version": async (_, versions) => versions.encode((await versions.save()).id),
   "the copy of a view": async (_, versions) => copyOf(await versions.view((await versions.save()).id)),
 })) {

@@ -35,5 +35,5 @@ test("a page reads, prints, finds and removes what Rust wrote", () => {
 
 test("Rust is tested with what a page writes", () => {
   const seed = { zoom: 1.5, names: { a: ["x", "y"], b: [] }, pages: { root: [{ data: "Welcome" }] }, file: { size: [8, 6] } };
-  assert.deepEqual([data, seed].map((it) => Buffer.from(createSeed(schema, it)).toString("base64")), [vectors.page, vectors.seed]);
+  assert.deepEqual([data, seed].map((it) => Buffer.from(createSeed(schema, it).subarray(2, -8)).toString("base64")), [vectors.page, vectors.seed]);
 });

@@ -62,8 +62,8 @@ const seedWriter = (draft: Bytes): Uint8Array => answerOf(seam.scope_of(utf8(dra
 
 /** @internal The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
 export function written(schema: Schema, around: Bytes | undefined, write: Part["write"], writerOf = seedWriter): Bytes {
-  const by = (writer: Uint8Array) =>
-    stateOf(schema, around, (doc) => {
+  const by = (writer: Uint8Array) => {
+    const checked = stateOf(schema, around, (doc) => {
       const { machine, core } = doc.inside;
       machine.adopt(writer, 1);
       doc.edit(() => {
@@ -72,6 +72,8 @@ export function written(schema: Schema, around: Bytes | undefined, write: Part["
         write(core.root);
       });
     });
+    return withoutName(checked);
+  };
   return by(writerOf(by(new Uint8Array(16).fill(1))));
 }
 
@@ -80,7 +82,7 @@ function stateOf(schema: Schema, initial: Bytes | undefined, fill: (doc: Doc<Sch
   try {
     if (initial) doc.merge(initial);
     fill(doc);
-    return withoutName(doc.encode());
+    return doc.inside.deltas.take("encode", seam.encode_exact)[0];
   } finally {
     doc.dispose();
   }
