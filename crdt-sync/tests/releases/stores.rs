@@ -113,7 +113,7 @@ async fn the_folder_of_a_relay_is_exported_and_served_whole() {
     for samples in Samples::all() {
         let (state, kept) = (samples.state("state"), samples.relay().kept().unwrap().remove(0));
         kept.check().unwrap();
-        assert_eq!(kept.export().unwrap(), state.encode());
+        assert_eq!(kept.export_with_hidden().unwrap(), state.encode_checked());
         let (relay, listener) =
             (Relay::new(samples.relay()).unwrap(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
         let client = Node::<Document>::open(MemoryStorage::new(), config()).unwrap();
@@ -123,7 +123,7 @@ async fn the_folder_of_a_relay_is_exported_and_served_whole() {
         client.edit(|document| document.flag("upgraded").enable()).await.unwrap();
         assert!(client.spread(1, super::logs::LONG).await);
         relay.close().await.unwrap();
-        assert_eq!(kept.export().unwrap(), client.read_causal(Causal::encode));
+        assert_eq!(kept.export_with_hidden().unwrap(), client.read_causal(Causal::encode_checked));
     }
 }
 
@@ -134,7 +134,8 @@ async fn the_snapshot_of_a_relay_opens_whole_and_takes_new_edits() {
         config.data = samples.path("relay-snapshot");
         let kept = config.kept().unwrap().remove(0);
         kept.check().unwrap();
-        assert_eq!(kept.export().unwrap(), samples.bytes("snapshot.state"));
+        let exported = Causal::<Document>::decode(&kept.export_with_hidden().unwrap()).unwrap();
+        assert_eq!(exported.encode(), samples.bytes("snapshot.state"));
 
         let relay = Relay::new(config).unwrap();
         let guest = relay.document(super::common::NAME).await.unwrap();

@@ -13,6 +13,8 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
        crdt-relay documents COMMAND … [--config CONFIG.toml]
                   list                      lists id, size in bytes, time since the last change, and name
                   export DOCUMENT FILE      writes a document to a new file and its checksum to FILE.sha256
+                  export DOCUMENT FILE --hidden
+                                            also writes what no reader sees, such as overruled values
                   delete-for-good DOCUMENT  deletes a document so that nobody can bring it back, or use its name again
                   drop-copy DOCUMENT        removes this store's copy, which a client, a peer or `restore` can bring back
                   check [DOCUMENT]          checks one document, or all, for damage
@@ -47,11 +49,12 @@ pub(crate) fn grammar() -> Command {
     let [document, file] = ["document", "file"].map(|name| Arg::new(name).required(true).allow_hyphen_values(true));
     let name = Arg::new("as").long("as").allow_hyphen_values(true).requires("document");
     let deletions = Arg::new("deletions").long("deletions").action(ArgAction::SetTrue).conflicts_with("document");
+    let hidden = Arg::new("hidden").long("hidden").action(ArgAction::SetTrue);
     let documents = Command::new("documents")
         .subcommand_required(true)
         .arg(config("config").long("config").allow_hyphen_values(true).global(true))
         .subcommand(Command::new("list"))
-        .subcommand(Command::new("export").args([&document, &file]))
+        .subcommand(Command::new("export").args([&document, &file, &hidden]))
         .subcommands(["delete", "delete-for-good", "drop-copy"].map(|name| Command::new(name).arg(&document)))
         .subcommand(Command::new("rescue").arg(&document))
         .subcommand(Command::new("salvage").args([&document, &file]))

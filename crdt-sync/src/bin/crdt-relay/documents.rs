@@ -33,8 +33,10 @@ pub(crate) fn list(config: &RelayConfig) -> Outcome {
 
 /// Writes the document with the name or id `called` to the new file `to`, with its checksum beside it. If `to` is `-`,
 /// it writes only the document, to the standard output.
-pub(crate) fn export(config: &RelayConfig, called: &str, to: &FileArgument) -> Outcome {
-    let bytes = find(config, called)?.export().map_err(|error| match error {
+pub(crate) fn export(config: &RelayConfig, called: &str, to: &FileArgument, with_hidden: bool) -> Outcome {
+    let document = find(config, called)?;
+    let exported = if with_hidden { document.export_with_hidden() } else { document.export() };
+    let bytes = exported.map_err(|error| match error {
         NodeError::Store(error) => explained(&error),
         error => error.to_string(),
     })?;
@@ -50,7 +52,7 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &FileArgument) -> O
     let file = options.write(true).create_new(true).open(path);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
 
-    // The export has no room for a checksum, so that goes into a second file, as the line that `sha256sum -c` reads.
+    // A second file has the line that `sha256sum -c` reads, so that a script can check the export without decoding it.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     let name = path.file_name().unwrap_or_default().display();
     let sum_path = format!("{to}.sha256");

@@ -76,7 +76,7 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
 
     match command {
         "list" => documents::list(&config),
-        "export" => documents::export(&config, word("document"), &file()),
+        "export" => documents::export(&config, word("document"), &file(), given.get_flag("hidden")),
         "delete" => Err(documents::WHICH_DELETION.into()),
         "delete-for-good" => documents::delete_for_good(&config, word("document")),
         "drop-copy" => documents::drop_copy(&config, word("document")),

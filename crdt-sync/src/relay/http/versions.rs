@@ -83,7 +83,10 @@ impl Api {
             Wish::View { id, schema } => {
                 history.with_store(move |store| read_version(store, id, schema.as_deref())).await
             }
-            Wish::Encode { id } => {
+            Wish::Encode { id, only_shown: true } => {
+                history.with_memory(TO_COMPARE, move |store, _memory| encode_shown(store, id)).await
+            }
+            Wish::Encode { id, only_shown: false } => {
                 history.with_archive(move |store| Ok(Reply::bytes(&view(&store.read()?, id)?.encode()))).await
             }
             Wish::Diff { from, to } => {
@@ -232,6 +235,13 @@ fn save(store: &mut VersionStore, name: Option<&str>, once: &Once) -> Result<Out
 
 fn view(saved: &Saved, id: u64) -> Result<State, Reply> {
     saved.view(id).ok_or_else(|| no_version(id))
+}
+
+/// Answers with the bytes of the version `id`, without what no reader sees. A fork may have other readers than its original.
+fn encode_shown(store: &VersionStore, id: u64) -> Outcome {
+    let state = view(&store.read()?, id)?;
+    check_weight(&state, &DotSet::new())?;
+    Ok(Reply::bytes(&state.shown_part(&Shape::new(Type::Any), None).encode()))
 }
 
 /// Answers with the data of the version `id` as JSON, read by `schema` if there is one.

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crdt_core::{Causal, Document};
+use crdt_core::{Causal, Document, DotStore as _};
 
 use super::content::{Content, Replay};
 use super::direct::{Deletion, Direct, Reading, store_of};
@@ -17,7 +17,7 @@ use super::sqlite::tables::Tables;
 use super::{Listed, Stored, Trust};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::random::{fresh_id, fresh_seed};
-use crate::model::data_type;
+use crate::model::{Erased, Holds, data_type};
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::stores::permissions::{create_folder, give_to_folder_owner};
@@ -121,11 +121,24 @@ impl KeptDocument {
         ScopeId::named(text) == self.id || self.id.to_string() == text
     }
 
-    /// Exports the whole document. `Causal::decode` reads these bytes in Rust, `doc.merge` in JavaScript.
+    /// Exports what readers see of the document, with a checksum. `Causal::decode` reads these bytes in Rust, `doc.merge` in
+    /// JavaScript.
     ///
     /// # Errors
     /// If it can't be read.
     pub fn export(&self) -> Result<Vec<u8>, NodeError> {
+        self.read_state(|state| state.shown_part(&Document::plain_shape(), None).encode_checked())
+    }
+
+    /// Like [`export`](Self::export), with hidden data and the fields that migrations have replaced.
+    ///
+    /// # Errors
+    /// If it can't be read.
+    pub fn export_with_hidden(&self) -> Result<Vec<u8>, NodeError> {
+        self.read_state(Causal::encode_checked)
+    }
+
+    fn read_state<R>(&self, read: impl FnOnce(&Causal<Document>) -> R) -> Result<R, NodeError> {
         let store = self.store();
         let (loaded, path) = match self.own_file() {
             Some(file) => (RedbStorage::look(&file)?, file),
@@ -141,7 +154,7 @@ impl KeptDocument {
         );
 
         let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
-        Ok(replica.model_state().encode())
+        Ok(read(<Erased as Holds<Document>>::as_state(replica.model_state())))
     }
 
     /// Reads the whole document with its versions, and verifies their checksums.

@@ -63,7 +63,7 @@ async function editTogether(t, folder, program) {
   await relay.start();
   const states = (await said()).map((line) => Buffer.from(JSON.parse(line)));
   await relay.kill();
-  const stored = run(folder, [program, "documents", "export", "board", "-", "--config", relay.config]);
+  const stored = run(folder, [program, "documents", "export", "board", "-", "--hidden", "--config", relay.config]).subarray(2, -8);
   assert.deepEqual(states, [stored, stored]);
   assert.ok(stored.includes("Oslo"), "the other fields of the old folder are there, too");
 }

@@ -32,20 +32,52 @@ const CHECKED: &str = "application/vnd.crdt.checked";
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::relay::http) enum Wish {
     List,
-    Save { name: Option<String> },
-    View { id: u64, schema: Option<String> },
-    Encode { id: u64 },
-    Diff { from: u64, to: Option<u64> },
-    Restore { id: u64, except: Vec<Vec<String>>, key: Option<Hash>, majority: bool },
-    Delete { id: u64 },
+    Save {
+        name: Option<String>,
+    },
+    View {
+        id: u64,
+        schema: Option<String>,
+    },
+    Encode {
+        id: u64,
+        /// Whether to leave out hidden data and replaced fields. Clients need those to restore a version, or to edit its view.
+        #[serde(default)]
+        only_shown: bool,
+    },
+    Diff {
+        from: u64,
+        to: Option<u64>,
+    },
+    Restore {
+        id: u64,
+        except: Vec<Vec<String>>,
+        key: Option<Hash>,
+        majority: bool,
+    },
+    Delete {
+        id: u64,
+    },
     DeleteAll,
-    Erase { path: Vec<Json>, force: bool, schema: Option<Fields> },
+    Erase {
+        path: Vec<Json>,
+        force: bool,
+        schema: Option<Fields>,
+    },
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object with `name`")]
 struct Naming {
     name: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `name`")]
+struct Forking {
+    name: Option<String>,
+    #[serde(default)]
+    hidden: bool,
 }
 
 #[derive(Deserialize)]
@@ -82,7 +114,8 @@ pub(in crate::relay::http) async fn list(call: Call, query: Query, body: Body) -
 }
 
 pub(in crate::relay::http) async fn save(call: Call, query: Query, body: Body) -> Outcome {
-    ask(&call, query, body, WRITE, |given| Ok(Wish::Save { name: name_in(given.body)? })).await
+    ask(&call, query, body, WRITE, |given| Ok(Wish::Save { name: valid_name(parse::<Naming>(given.body)?.name)? }))
+        .await
 }
 
 pub(in crate::relay::http) async fn delete_all(call: Call, query: Query, body: Body) -> Outcome {
@@ -107,7 +140,7 @@ pub(in crate::relay::http) async fn view(call: Call, query: Query, body: Body) -
     let id = version(&call)?;
     let wish = |Given { query, .. }: Given<'_>| {
         Ok(if query.is("format", "bytes")? {
-            Wish::Encode { id }
+            Wish::Encode { id, only_shown: false }
         } else {
             Wish::View { id, schema: query.text("schema") }
         })
@@ -152,7 +185,11 @@ pub(in crate::relay::http) async fn restore(call: Call, query: Query, body: Body
 pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -> Outcome {
     let id = version(&call)?;
     let mut name = None;
-    let wish = |given: Given<'_>| name_in(given.body).map(|new| name = new).map(|()| Wish::Encode { id });
+    let wish = |given: Given<'_>| {
+        let forking: Forking = parse(given.body)?;
+        name = valid_name(forking.name)?;
+        Ok(Wish::Encode { id, only_shown: !forking.hidden })
+    };
 
     // A caller counts as a connection to one document. So the first caller is dropped here, and a second one is made
     // for the new document.
@@ -256,8 +293,8 @@ fn parse<T: DeserializeOwned>(body: &str) -> Result<T, Reply> {
     serde_json::from_str(body).map_err(Reply::bad)
 }
 
-fn name_in(body: &str) -> Result<Option<String>, Reply> {
-    match parse::<Naming>(body)?.name {
+fn valid_name(name: Option<String>) -> Result<Option<String>, Reply> {
+    match name {
         Some(name) if !(1..=NAME_BYTES_MAX).contains(&name.len()) => {
             Err(Reply::bad(format_args!("`name` has 1 to {NAME_BYTES_MAX} bytes")))
         }
