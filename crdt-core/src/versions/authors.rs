@@ -4,12 +4,17 @@ use alloc::vec::Vec;
 
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text, Value};
+use crate::state::indexed::runs_among;
+use crate::{Causal, Document, Dot, DotRun, DotSet, DotStore, Edit, Element, GSet, Path, Step, Text, Value, Writer};
+
+/// The field of a document in which users sign in.
+const FIELD: &str = "$authors";
 
 /// Leads from dots to users. A replica id alone does not, as several users may write under it, one after the other.
 ///
-/// Each writer [signs in](Edit::sign_in) to a [`GSet`] of the state. The npm package uses the field `$authors`. Anybody can
-/// claim any name. The empty text stands for nobody: sign in with it when the next user of an id is unknown.
+/// Each writer [signs in](Edit::sign_in) to a [`GSet`] of the state. Anybody can claim any name. The empty text stands for
+/// nobody: sign in with it when the next user of an id is unknown. The documents of crdt-sync and of the npm package do that
+/// themselves after each opening, in the field `$authors`.
 ///
 /// ```
 /// use crdt_core::archive::Authors;
@@ -90,6 +95,45 @@ impl<T: Element> Edit<'_, GSet<T>> {
         let present = self.view().zip(next).and_then(|(users, next)| Authors::new(users).of(next).cloned());
         if next.is_none() || present != somebody(user.clone()) {
             self.put(user);
+        }
+    }
+}
+
+impl<S: DotStore> Edit<'_, S> {
+    /// Lets the writer's edits count for nobody from here on, if its latest claim in the field `$authors` is among the dots of
+    /// `earlier`. It may visit all entries of the writer.
+    ///
+    /// # Panics
+    /// If this is not the cursor that the edit passed to its closure.
+    #[doc(hidden)]
+    pub fn end_claim_among(&mut self, earlier: &DotSet) {
+        let writer = self.replica();
+        let held = self.held();
+        let is_declared = S::plain_shape().field_mut(FIELD).is_some();
+        if !is_declared && held.store.untyped().is_none_or(|fields| fields.g_set(FIELD).is_none()) {
+            return;
+        }
+
+        // The path of a set's entry ends with its element. That finds the user whatever type `S` is.
+        let claim_in = |run: DotRun| {
+            let mut path = Path::new();
+            held.store.observe(&held.entry(run.last())?, &mut path);
+            let [Step::Field(field), Step::Element(Value::Text(user))] = &path[..] else { return None };
+            (field.as_str() == FIELD).then_some((run.last(), user.is_empty()))
+        };
+        let mut own = DotSet::new();
+        own.insert_run(writer, 1, crate::COUNTER_MAX);
+        let Some((claim, is_nobody)) = runs_among(held, &own).into_iter().rev().find_map(claim_in) else { return };
+        if is_nobody || !earlier.contains(claim) {
+            return;
+        }
+
+        // Only its bytes turn an entry of a document into one of `S`.
+        let mut document = Causal::<Document>::new();
+        document.edit_root(&mut Writer::new(writer), &mut |root| _ = root.g_set(FIELD).insert(""));
+        let typed = Causal::<S>::decode(&document.encode()).ok();
+        if let Some(entry) = typed.and_then(|typed| typed.held.entry(Dot::known(writer, 1))) {
+            self.put_copy(entry);
         }
     }
 }

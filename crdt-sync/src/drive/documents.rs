@@ -54,7 +54,8 @@ const NAME_BYTES_MAX: usize = 1_024;
 /// Stores the documents of one user on this device, and syncs them with a relay (feature `documents`). Clones share the documents.
 ///
 /// It has its own threads, so it works with any async runtime, or with none. The edits of closed documents are sent in the
-/// background, also after a restart. The folder is free again when all clones and all its [`Doc`]s are dropped.
+/// background, also after a restart. The folder is free again when all clones and all its [`Doc`]s are dropped. If edits are
+/// on their way to the relay then, the last drop waits for them, for up to two seconds.
 #[derive(Clone)]
 pub struct Documents(Arc<Owner>);
 

@@ -493,3 +493,106 @@ fn a_card_comes_back_whole_after_its_closed_document_was_sent() {
     hers.write_again(&hers.watch_conflicts()[0]).wait().unwrap();
     assert_eq!(card(&hers), "Tea, green");
 }
+
+#[test]
+fn a_program_that_ends_right_after_an_edit_has_sent_it() {
+    let world = World::new("");
+    for name in ["a", "b", "c"] {
+        let doc = synced(&world.device("script"), name);
+        drop(doc.edit(|note, _| note.title().push("last")));
+        drop(doc);
+        assert_eq!(title(&synced(&world.device("reader"), name)), "last");
+    }
+}
+
+#[test]
+fn until_sign_in_the_edits_of_an_opening_count_for_nobody() {
+    #[derive(Clone, Default, Crdt)]
+    struct Page {
+        body: Text,
+        #[crdt(rename = "$authors")]
+        authors: crdt_core::GSet<String>,
+        #[crdt(unknown)]
+        unknown: Document,
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    let documents = Documents::new(folder.path(), None).unwrap();
+    let open = || documents.open::<Page>("page").wait().unwrap();
+    for user in [Some("ada"), None, None, Some("ada"), Some("ada")] {
+        let doc = open();
+        // A refused edit must not count as the first one.
+        doc.edit(|page, _| page.body().insert(99, "x")).wait().unwrap_err();
+        if let Some(user) = user {
+            doc.edit(|page, _| page.authors().sign_in(user)).wait().unwrap();
+        }
+        doc.edit(|page, _| page.body().push("x")).wait().unwrap();
+    }
+    let untyped = documents.open::<Document>("page").wait().unwrap();
+    untyped.edit(|root, _| root.text("body").push("x")).wait().unwrap();
+    drop(untyped);
+
+    let ada = "ada".to_owned();
+    open().node().read_causal(|page| {
+        let writers = BTreeSet::from_iter(page.seen().runs().map(|(writer, ..)| writer));
+        assert_eq!(writers.len(), 1, "all have written under one id");
+        let authors = crdt_core::Authors::new(&page.authors);
+        let by_ada = (Some(&ada), 1);
+        assert_eq!(authors.passages(&page.body), [by_ada, (None, 2), by_ada, by_ada, (None, 1)]);
+    });
+}
+
+#[test]
+fn reads_forks_and_exports_lack_hidden_data_and_what_a_migration_has_replaced() {
+    crdt_core::fields! { struct Old { name: LwwRegister<String> } }
+
+    let world = World::new("");
+    let device = world.device("laptop");
+    let old = device.open::<Document>("a").wait().unwrap();
+    old.edit(|root, now| root.lww("name").write(now, "old secret")).wait().unwrap();
+    old.edit(|root, _| root.rw_set("tags").insert("hidden secret")).wait().unwrap();
+    old.edit(|root, _| root.rw_set("tags").remove("hidden secret")).wait().unwrap();
+    drop(old);
+
+    let doc = synced(&device, "a");
+    let fill = |_: &Note, new: &mut <Note as crdt_core::DotStore>::Cursor<'_>| {
+        new.title().push("Plan");
+        Ok(())
+    };
+    assert!(doc.migrate("title", <Old as crdt_core::DotStore>::plain_shape(), fill).unwrap());
+    let id = doc.relay_versions().save(None).wait().unwrap();
+
+    let ask = |request: &str, body: &str| {
+        let mut socket = std::net::TcpStream::connect(&world.relay.address).unwrap();
+        let head =
+            "host: localhost\r\nauthorization: Bearer writer\r\nconnection: close\r\ncontent-type: application/json";
+        write!(socket, "{request} HTTP/1.1\r\n{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
+        let answer = std::io::read_to_string(socket).unwrap();
+        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+        answer
+    };
+    let read = ask("GET /v1/documents/a", "");
+    assert!(read.contains("Plan") && !read.contains("secret"), "{read}");
+
+    let secrets_in = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).matches("secret").count();
+    for (name, hidden, secrets) in [("shown", false, 0), ("exact", true, 2)] {
+        let body = json!({ "name": name, "hidden": hidden }).to_string();
+        ask(&format!("POST /v1/documents/a/versions/{id}/fork"), &body);
+        let fork = synced(&device, name);
+        assert_eq!(secrets_in(fork.node().read_causal(Causal::encode)), secrets);
+
+        fork.edit(|note, _| note.title().push(" B")).wait().unwrap();
+        fork.synced(LONG).wait().unwrap();
+        assert!(ask(&format!("GET /v1/documents/{name}"), "").contains("Plan B"));
+    }
+
+    let mut config = crdt_sync::relay::RelayConfig::parse("").unwrap();
+    config.data = world.at("relay");
+    let kept = config.kept().unwrap().into_iter().find(|kept| kept.is_called("a")).unwrap();
+    assert_eq!([kept.export(), kept.export_with_hidden()].map(|bytes| secrets_in(bytes.unwrap())), [0, 2]);
+
+    let mut damaged = kept.export().unwrap();
+    let letter = damaged.windows(4).position(|word| word == b"Plan").unwrap();
+    damaged[letter] ^= 1;
+    assert!(Causal::<Document>::decode(&damaged).is_err());
+}

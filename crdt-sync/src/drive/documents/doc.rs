@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crdt_core::{Causal, Conflict, DotSet, DotStore, Edit, Element, History, Mismatch, Timestamp};
+use crdt_core::{Causal, Conflict, DotSet, DotStore, Edit, Element, History, Mismatch, ReplicaId, Timestamp};
 
 use super::events::{DocEvents, Origin};
 use super::migrations::Migrations;
@@ -44,6 +44,10 @@ pub(super) struct Inner<S: Schema> {
     node: Node<S>,
     pub(super) running: Arc<Running>,
     history: Mutex<History<S>>,
+    /// The edits from before this opening. Whoever has signed in among them may be another user.
+    earlier: DotSet,
+    /// The id under which this opening has edited last. It no longer counts for an earlier user.
+    writer: Mutex<Option<ReplicaId>>,
     /// Held while the local versions are changed.
     pub(super) versions: Mutex<()>,
     pub(super) migrations: Migrations<S>,
@@ -76,8 +80,11 @@ impl<S: Schema> Doc<S> {
         };
 
         let history = Mutex::new(History::new(UNDO_STEPS_MAX));
+        let node = node.typed();
         let inner = Arc::new(Inner {
-            node: node.typed(),
+            earlier: node.received(),
+            writer: Mutex::new(None),
+            node,
             running,
             history,
             versions: Mutex::new(()),
@@ -283,7 +290,13 @@ impl<S: Schema> Doc<S> {
         let edited = self.node().core.edit(returned, |replica, now| {
             let stamp = replica.stamp(now);
             let history = &mut *self.history();
+            let mut writer = self.0.writer.lock().unwrap_or_else(PoisonError::into_inner);
+            let is_first_edit = origin == Origin::Local && *writer != Some(replica.id());
             let edit = move |root: &mut S::Cursor<'_>| {
+                if is_first_edit {
+                    root.as_mut().end_claim_among(&self.0.earlier);
+                }
+
                 let noted = match (step, history) {
                     (Step::Undo, history) => Ok(history.undo(root)),
                     (Step::Redo, history) => Ok(history.redo(root)),
@@ -296,6 +309,10 @@ impl<S: Schema> Doc<S> {
 
             let edited =
                 with_editor::<S, Erased, _, _, _, _>(edit, |editor| self.0.running.edit(replica, editor, origin, now))?;
+            if is_first_edit && edited.is_ok() {
+                *writer = Some(replica.id());
+            }
+
             // The step enters the history only now that the replica has accepted the edit: `join` adds it to the
             // previous undo step, and `keep` makes it a new one.
             Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))

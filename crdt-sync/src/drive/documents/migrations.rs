@@ -31,6 +31,9 @@ impl<S: Schema> Doc<S> {
     /// Call it after opening, and again after a sync. Until the document is closed, its [versions](Self::versions) are migrated
     /// before they are viewed or restored.
     ///
+    /// The old fields that `S` does not declare count as replaced, so copies and reads without a schema leave them out. `fill`
+    /// finds those among the unknown fields.
+    ///
     /// # Errors
     /// That of `fill`.
     pub fn migrate(
@@ -40,7 +43,7 @@ impl<S: Schema> Doc<S> {
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), Error> + Send + Sync + 'static,
     ) -> Result<bool, Error> {
         let migration = Migration::named(name);
-        let migrator = Migrator::new(migration).reading(old);
+        let migrator = Migrator::new(migration).reading(old).keeping(&S::plain_shape());
         let (has_changed, replaced) = self.node().migrate_reporting(migrator.clone(), &fill)?;
         let mut known = Known { migration, migrator, fill: Arc::new(fill), replaced };
         let mut all = self.migrations();

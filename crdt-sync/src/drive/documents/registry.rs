@@ -7,7 +7,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 
@@ -19,6 +19,9 @@ use crate::drive::core::workers::Workers;
 use crate::drive::net::websocket::Endpoint;
 use crate::drive::node::error::Error;
 use crate::types::NodeError;
+
+/// So long closing waits for edits that are on their way. The others are sent when the store is next opened.
+const LAST_EDITS_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Registry {
     pub(super) store: Store,
@@ -73,6 +76,13 @@ impl State {
             .filter(|slot| slot.doc.is_some() && slot.status != Status::Closed)
             .map(|slot| slot.status);
         closed.chain(open).chain(self.is_paused.then_some(Status::Offline)).max().unwrap_or(Status::Synced)
+    }
+
+    /// Whether the sender is at work on some document, and has no reason to expect a failure.
+    fn is_sending(&self) -> bool {
+        let is_in_vain =
+            self.unsent.values().flatten().any(|(_, status)| matches!(status, Status::Offline | Status::SignInAgain));
+        !self.is_paused && !is_in_vain && self.unsent.values().any(Option::is_none)
     }
 
     /// Lets the sender try those again at once that have failed in some ways.
@@ -138,7 +148,10 @@ impl Registry {
         all.iter().for_each(|running| running.relink());
     }
 
+    /// Closes all documents and the store. A program may end right after its last edit, so the sender first gets time for that.
     pub(super) fn close(self: &Arc<Self>) {
+        self.state.wait(Some(Instant::now() + LAST_EDITS_WITHIN), |state| (!state.is_sending()).then_some(()));
+
         let names = self.state.update(|state| {
             state.is_closed = true;
             Vec::from_iter(state.open.keys().cloned())
