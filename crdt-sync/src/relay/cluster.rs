@@ -84,7 +84,6 @@ impl Cluster {
         let raised = Arc::<Warnings>::default();
         let electorate = Arc::new(Electorate::new(config, shared, Arc::clone(&raised))?);
         let engine = Arc::new(Engine::new(config.engine.as_ref(), budget.buffers())?);
-        repository.metadata.set_engine(config.engine.is_some());
         let replicator = Replicator {
             repository: Arc::clone(&repository),
             peers: Arc::clone(&peers),

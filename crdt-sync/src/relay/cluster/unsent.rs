@@ -2,6 +2,7 @@
 //!
 //! A document's first edit after its opening is stored with the mark *unsent*. The mark goes when the document closes and
 //! the engine has all its edits. So it outlasts a crash, a restart during an outage, and a closing for lack of room.
+//! A document also has the mark if it was restored, or stored before the relay first had an engine.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 impl Cluster {
     /// Has the marked documents sent, for as long as the relay runs. It returns at once without an engine.
     pub(crate) async fn send_unsent(self: Arc<Self>) {
-        if !self.documents.repository.metadata.has_engine() {
+        if self.settings.borrow().config.engine.is_none() {
             return;
         }
         while !*self.closing.borrow() {

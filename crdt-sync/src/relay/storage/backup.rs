@@ -406,16 +406,13 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
         }
 
         // Keep the deletions, except of documents that were just copied (they have a `head`). Also keep the webhooks
-        // that are still due, and the marks for the engine.
+        // that are still due.
         old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {
             None => new.tombstone(document, None),
             Some(_) => Ok(()),
         })?;
         for (document, due) in old.due(None, usize::MAX).unwrap_or_default() {
             new.set_due(document, Some(&due))?;
-        }
-        for document in old.unsent().unwrap_or_default() {
-            new.mark_unsent(document)?;
         }
 
         rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();

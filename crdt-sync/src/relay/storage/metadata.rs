@@ -25,7 +25,6 @@ pub(crate) type Name = Box<dyn Fn() -> Option<String> + Send>;
 pub(crate) struct SharedMetadata {
     pub(crate) store_lag: Lag,
     pub(crate) has_webhook: AtomicBool,
-    has_engine: AtomicBool,
     keys: Watch<HashMap<ScopeId, Arc<Watch<IdempotencyKeys>>>>,
 }
 
@@ -45,20 +44,10 @@ impl SharedMetadata {
         self.has_webhook.store(config.webhook.is_some(), Ordering::SeqCst);
     }
 
-    /// Sets whether edits are marked for the engine. A reload does not change the engine.
-    pub(crate) fn set_engine(&self, has_engine: bool) {
-        self.has_engine.store(has_engine, Ordering::SeqCst);
-    }
-
-    pub(crate) fn has_engine(&self) -> bool {
-        self.has_engine.load(Ordering::SeqCst)
-    }
-
     pub(crate) fn open(self: &Arc<Self>, document: ScopeId, name: Name) -> Metadata {
         let keys = Arc::default();
         self.keys.update(|all| all.insert(document, Arc::clone(&keys)));
-        let needs_mark = self.has_engine();
-        Metadata { all: Arc::clone(self), document, name, frontier: DotSet::new(), needs_mark, keys }
+        Metadata { all: Arc::clone(self), document, name, frontier: DotSet::new(), needs_mark: true, keys }
     }
 
     pub(crate) fn keys(&self, document: ScopeId) -> Option<Arc<Watch<IdempotencyKeys>>> {

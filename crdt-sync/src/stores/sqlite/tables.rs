@@ -335,6 +335,7 @@ impl Tables<'_> {
     pub(crate) fn create(&mut self, document: ScopeId, entries: &[Vec<u8>], trust: Trust) -> Stored<Head> {
         self.state.documents += 1;
         self.add_name(document)?;
+        self.mark_unsent(document)?;
         let head = Head { epoch: self.state.epoch_for(trust), changed: now_ms(), ..Head::default() };
         self.compact(document, head, 0..0, entries)
     }

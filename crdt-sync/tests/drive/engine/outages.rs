@@ -5,6 +5,7 @@ use std::time::Duration;
 use crdt_sync::ScopeId;
 use crdt_sync::drive::engine::{Engine as _, ride};
 use crdt_sync::drive::websocket;
+use crdt_sync::relay::RelayConfig;
 
 use super::hosted::limited;
 use super::server::Server;
@@ -40,6 +41,42 @@ async fn edits_of_an_outage_are_sent_although_their_documents_were_closed() {
 
     let store = rusqlite::Connection::open(folder.path().join("kept/documents.sqlite")).unwrap();
     until(|| store.query_row("SELECT count(*) FROM unsent", [], |row| row.get(0)) == Ok(0)).await;
+}
+
+/// Only an edit at a relay with an engine left a mark. An earlier release writes none either.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs nats-server"]
+async fn documents_from_before_the_engine_and_restored_ones_are_sent() {
+    let (server, folder) = (Server::new().await, tempfile::tempdir().unwrap());
+    let file = configure(folder.path(), "");
+    let program = Program::start(&file);
+    for name in ["earlier", "restored"] {
+        let writer = board(name);
+        writer.edit(|board| board.notes().entry("note").write("only here")).await.unwrap();
+        let _link = websocket::connect(&writer, &program.address);
+        assert!(writer.spread(1, LONG).await);
+    }
+    drop(program);
+
+    let config = RelayConfig::read(&file).unwrap();
+    let backup = folder.path().join("backup");
+    config.backup(&backup).unwrap();
+    let kept = config.kept().unwrap().into_iter().find(|kept| kept.id == ScopeId::named("restored"));
+    kept.unwrap().drop_copy().unwrap();
+
+    let reaches_nats = async |name: &str| {
+        let reader = board(name);
+        let _ride = ride(&reader, server.client(), quick()).unwrap();
+        until(|| note(&reader, "note").is_some()).await;
+    };
+    let _program = Program::start(&configure(folder.path(), &format!("[engine]\nnats = '{}'", server.address())));
+    reaches_nats("earlier").await;
+
+    // From now on, only a mark has a document sent.
+    let store = rusqlite::Connection::open(folder.path().join("kept/documents.sqlite")).unwrap();
+    until(|| store.query_row("SELECT count(*) FROM unsent", [], |row| row.get(0)) == Ok(0)).await;
+    assert_eq!(config.restore(&backup, Some("restored")).unwrap().added, 1);
+    reaches_nats("restored").await;
 }
 
 /// The relay could read from NATS, and so said only "ready".
