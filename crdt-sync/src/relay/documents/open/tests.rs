@@ -4,6 +4,8 @@ use futures_util::future::BoxFuture;
 use tokio::time::timeout;
 
 use super::*;
+use crate::relay::base::budget::Budget;
+use crate::relay::base::memory_limit::MemoryLimit;
 use crate::relay::documents::Start;
 use crate::storage::MemoryStorage;
 
@@ -190,4 +192,36 @@ async fn a_document_that_was_closed_from_inside_is_opened_anew() {
     RelayNode::clone(guest.node()).close().await.unwrap();
     let anew = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();
     assert!(!anew.node().core.is_closed());
+}
+
+#[tokio::test]
+async fn a_client_that_outlasts_the_shutdown_is_not_told_of_a_failed_store() {
+    let documents = OpenDocuments::new(Arc::new(in_memory), 1, Arc::new(Lone));
+    let guest = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();
+    soon(documents.close()).await.unwrap();
+    assert_eq!(guest.close_reason(), CloseReason::SHUTDOWN);
+}
+
+#[tokio::test]
+async fn a_client_whose_document_has_no_memory_to_wake_is_not_told_of_a_failed_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let repository = Arc::new(Repository::new(folder.path().to_owned(), 1).unwrap());
+    let budget = Budget::default();
+    budget.set_limits(MemoryLimit(Some(1 << 30)), None);
+    let documents = OpenDocuments::new(Arc::new(in_memory), 1, Arc::new(Lone));
+    documents.admit_by(&Admission::new(repository, budget.clone()));
+
+    let guest = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap().for_link();
+    let core = guest.node().core.driver();
+    soon(async {
+        while !core.is_asleep() {
+            core.fall_asleep();
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+
+    let _others = budget.charge_resident(budget.max());
+    assert!(guest.loader.wake_or_give_up().await.is_none());
+    assert_eq!(guest.close_reason(), CloseReason::MEMORY_SHORT);
 }
