@@ -151,6 +151,9 @@ fn several_secrets_in_one_text_are_refused_with_the_syntax_of_a_list() {
         }
     }
 
+    let short_tokens = format!("{}\n{}", &SECRET[..20], &new[..20]);
+    assert!(check(&format!("servers = {short_tokens:?}")).unwrap_err().contains("several"));
+
     // As `openssl rand -base64 64` prints it.
     let mut wrapped = BASE64_STANDARD.encode([7; 64]);
     wrapped.insert(64, '\n');

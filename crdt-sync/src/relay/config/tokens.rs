@@ -141,7 +141,9 @@ pub(crate) fn is_placeholder(secret: &str) -> bool {
 pub(crate) const SEVERAL: &str =
     "holds several secrets, which would be read as one: write a list, as in [\"OLD\", \"NEW\"]";
 
-/// A shorter line may be the rest of a secret that was wrapped, as by `openssl rand -base64 64`.
+/// Programs wrap base64 at this width, or a greater one.
+const WRAP_BYTES: usize = 64;
+/// After such a line, a shorter one than this may be the rest of the secret, as from `openssl rand -base64 64`.
 const LINE_BYTES_MIN: usize = 32;
 
 /// Returns true if `text` splits into several whole secrets: on lines of their own, or as words of at least
@@ -152,7 +154,10 @@ pub(crate) fn holds_several(text: &str, bytes_min: usize) -> bool {
         word.len() >= bytes_min && word.chars().all(|c| c.is_ascii_alphanumeric() || "+/=-_.".contains(c))
     };
     let has_several_words = |line: &str| line.split([',', ';', ' ', '\t', '"', '\'']).filter(is_whole).count() > 1;
-    text.lines().filter(|line| line.trim().len() >= LINE_BYTES_MIN).count() > 1 || text.lines().any(has_several_words)
+
+    let may_be_wrapped = text.lines().next().is_some_and(|line| line.len() >= WRAP_BYTES);
+    let line_bytes_min = if may_be_wrapped { LINE_BYTES_MIN } else { bytes_min };
+    text.lines().filter(|line| line.trim().len() >= line_bytes_min).count() > 1 || text.lines().any(has_several_words)
 }
 
 /// Whether a text begins with a word such as `ADMIN_TOKEN` or `relaySecret`.
