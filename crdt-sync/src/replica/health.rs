@@ -40,8 +40,8 @@ pub struct Health {
     /// | kind, in a group | remedy |
     /// |---|---|
     /// | `Incompatible` | Give the node the scope, schema and mode of its seed, and let the seed's `authorise` admit it. |
-    /// | `Unauthorized` | Give both certificates of the same authority. |
-    /// | `Busy` | The group is full. Raise `Membership::members_max` at its members. |
+    /// | `Unauthorized` | Give both the same `Security`, with certificates of the same authority. |
+    /// | `Busy` | The group is full, or the seed has no room for a link. Raise `Membership::members_max` and `Limits::links_max` at the members. |
     ///
     /// In a group, a node is not well while more addresses refuse it than are linked with it. An incompatible newcomer
     /// does not affect a member that has data already.

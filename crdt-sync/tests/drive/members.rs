@@ -238,7 +238,8 @@ async fn a_stranger_at_the_address_of_a_lost_member_gets_and_gives_no_data() {
     insert(&stranger, 2);
     loop {
         match tokio::time::timeout(LONG, events.next()).await.unwrap().unwrap() {
-            Event::Incompatible { .. } => break,
+            Event::Close { .. } => break,
+            Event::Incompatible { .. } => panic!("a newcomer whose id has not spread would cause the same warning"),
             Event::PeerOpened { replica, .. } => assert_ne!(replica, stranger.node.id()),
             _ => {}
         }
@@ -267,6 +268,49 @@ async fn a_node_that_its_seed_refuses_says_why_and_is_not_ready() {
     soon("it is refused", || extra.node.health().refusal.is_some()).await;
     member.members.leave().await;
     soon("it gets the free place", || extra.node.health().is_ready() && extra.node.health().refusal.is_none()).await;
+}
+
+/// The seed closed the connection without a word, and the node took itself for the first.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_seed_has_no_room_for_a_link_is_not_ready_until_it_has() {
+    let open = |links_max| {
+        let mut config = Config::new(ScopeId::from_bytes([6; 16]));
+        config.limits.links_max = links_max;
+        Node::<Numbers>::open(MemoryStorage::new(), config).unwrap()
+    };
+    let (seed, client, listener) = (open(1), open(1), anywhere().await);
+    let address = listener.local_addr().unwrap();
+    let _listening = listen(&seed, listener, Security::Plain);
+    let link = crdt_sync::drive::tcp::connect(&client, address.to_string(), Security::Plain);
+    soon("the only link is taken", || seed.health().linked.len() == 1).await;
+
+    let new = start_with(anywhere().await, &[address], |_, membership| membership.first_after = SHORT);
+    soon("it is refused", || new.node.health().refusal == Some(ErrorKind::Busy)).await;
+    assert!(!new.node.health().is_well());
+    drop(link);
+    soon("it gets the link", || new.node.health().is_ready() && new.node.health().refusal.is_none()).await;
+}
+
+/// A member that dialled a newcomer before its id had spread warned of a refusal, and so did the newcomer.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_group_forms_without_a_refusal() {
+    const MEMBERS: usize = 12;
+    let mut listeners = Vec::new();
+    for _ in 0..MEMBERS {
+        listeners.push(anywhere().await);
+    }
+    let seed = listeners[0].local_addr().unwrap();
+    let start =
+        |listener| start_with(listener, &[seed], |_, membership| membership.probe_every = Duration::from_secs(1));
+    let (mut events, places): (Vec<_>, Vec<_>) =
+        listeners.into_iter().map(start).map(|place| (place.node.subscribe(), place)).unzip();
+    soon("all are linked", || places.iter().all(|place| place.members.list().len() == MEMBERS - 1)).await;
+
+    for events in &mut events {
+        while let Ok(Some(event)) = tokio::time::timeout(Duration::ZERO, events.next()).await {
+            assert!(!matches!(event, Event::Incompatible { .. } | Event::BadFrame { .. }), "{event:?}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

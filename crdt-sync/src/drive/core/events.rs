@@ -92,6 +92,10 @@ impl Driver {
             // The replica gives the link up, as after too many bad frames.
             Event::Close { peer } => {
                 if let Some(link) = machine.links.get(peer) {
+                    #[cfg(feature = "foca")]
+                    if machine.replica.has_turned_away(*peer) {
+                        link.refuse(Refusal::Stranger);
+                    }
                     link.refuse(Refusal::Struck);
                     link.close();
                 }

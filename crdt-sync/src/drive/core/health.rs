@@ -57,6 +57,16 @@ impl Driver {
     #[cfg(feature = "foca")]
     pub(crate) fn set_group_refusal(&self, refusal: Option<GroupRefusal>) {
         if self.group_refusal.read(|known| *known != refusal) {
+            #[cfg(feature = "tracing")]
+            if let Some(GroupRefusal { kind, is_shut_out: true }) = refusal {
+                let remedy = match kind {
+                    ErrorKind::Busy => "raise `Membership::members_max` and `Limits::links_max` at its members",
+                    ErrorKind::Unauthorized => "give all the same `Security`, with certificates of one authority",
+                    _ => "give it the scope, schema and mode of its seed, and let the seed's `authorise` admit it",
+                };
+                tracing::warn!(?kind, "the group refuses this node: {remedy}");
+            }
+
             // An input updates the metrics.
             self.input(|_, _| self.group_refusal.update(|known| *known = refusal));
         }

@@ -2,7 +2,9 @@
 
 use std::{fmt, io};
 
-use crate::types::{ErrorKind, RefuseReason};
+use crate::model::Erased;
+use crate::types::{ErrorKind, Limits, LinkKind, RefuseReason, ScopeId};
+use crate::wire::{FrameWriter, Message, Refuse};
 
 /// Why one end refused the other, as far as it says when to try again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,11 +22,27 @@ pub(crate) enum Refusal {
     IdInUse,
     /// A frame was damaged on its way.
     Damaged,
+    /// The peer has as many links as it may.
+    NoRoom,
+    /// The peer has answered a plain link with TLS.
+    WantsTls,
+    /// The group does not know the replica that has answered, or not yet.
+    #[cfg_attr(not(feature = "foca"), allow(dead_code))]
+    Stranger,
 }
 
 impl Refusal {
     pub(crate) fn of(reason: RefuseReason) -> Self {
-        if reason == RefuseReason::IdInUse { Self::IdInUse } else { Self::Incompatible }
+        match reason {
+            RefuseReason::IdInUse => Self::IdInUse,
+            RefuseReason::Busy => Self::NoRoom,
+            _ => Self::Incompatible,
+        }
+    }
+
+    /// Returns the refusal with which a link has ended, if there was one.
+    pub(crate) fn behind(ended: &io::Result<()>) -> Option<Self> {
+        ended.as_ref().err()?.get_ref()?.downcast_ref().copied()
     }
 
     /// Whether the peer is told before the link ends. Of damage it finds out by the end of the link.
@@ -47,6 +65,9 @@ impl fmt::Display for Refusal {
             Self::Struck => "too many bad frames",
             Self::IdInUse => "another running replica uses this id",
             Self::Damaged => "a frame was damaged on its way",
+            Self::NoRoom => "the peer has no room for another link: raise its `Limits::links_max`",
+            Self::WantsTls => "the peer speaks only TLS: connect with `Security::Tls`",
+            Self::Stranger => "the group does not know this replica",
         })
     }
 }
@@ -68,11 +89,20 @@ impl fmt::Display for Goodbye {
 
 impl std::error::Error for Goodbye {}
 
-/// Returns why a TCP link was refused, if the two ends do not fit.
+/// Returns the frame that a node without room for another link sends in place of its introduction.
+pub(crate) fn no_room_frame(limits: &Limits) -> Vec<u8> {
+    let refuse = Refuse { reason: RefuseReason::Busy, kind: 0, detail: Refusal::NoRoom.to_string() };
+    // On a stream, a refusal does not name the scope.
+    FrameWriter::new(LinkKind::Stream, ScopeId::from_bytes([0; 16]), limits).write(&Message::<Erased>::Refuse(refuse))
+}
+
+/// Returns why a TCP link was refused, if it was.
 pub(crate) fn refusal_of_stream(ended: &io::Result<()>) -> Option<ErrorKind> {
     let error = ended.as_ref().err()?;
     match error.get_ref()?.downcast_ref() {
         Some(Refusal::Incompatible) => Some(ErrorKind::Incompatible),
+        Some(Refusal::NoRoom) => Some(ErrorKind::Busy),
+        Some(Refusal::WantsTls) => Some(ErrorKind::Unauthorized),
         #[cfg(feature = "tls")]
         None if error.get_ref()?.is::<tokio_rustls::rustls::Error>() => Some(ErrorKind::Unauthorized),
         _ => None,

@@ -82,6 +82,12 @@ impl Resident {
         }
     }
 
+    /// Returns whether a link was closed on a stranger. A sleeping replica is in no group.
+    #[cfg(feature = "foca")]
+    pub(super) fn has_turned_away(&self, link: PeerId) -> bool {
+        !self.is_asleep() && AnyReplica::has_turned_away(self, link)
+    }
+
     pub(super) fn handle_timeout(&mut self, now: Now) {
         match self {
             Self::Asleep(sleeping) => sleeping.handle_timeout(now),

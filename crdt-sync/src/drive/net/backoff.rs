@@ -50,11 +50,9 @@ impl Backoff {
     ///
     /// The wait has jitter, so that peers that lost one server at once do not come back at once.
     pub(crate) fn ended(&mut self, ended: &io::Result<()>) -> Duration {
-        let refusal = ended.as_ref().err().and_then(io::Error::get_ref).and_then(|error| error.downcast_ref());
-
         // The jitter is between 0 and 0.5.
         let jitter = f64::from(u16::from_le_bytes(random())) / f64::from(u16::MAX) / 2.0;
-        let longest = match refusal {
+        let longest = match Refusal::behind(ended) {
             Some(Refusal::NotLetIn) if self.is_renewing => {
                 self.next = self.next.max(STRUCK);
                 RENEWED_LONGEST
@@ -67,7 +65,8 @@ impl Backoff {
                 self.next = self.next.max(STRUCK);
                 STRUCK_LONGEST
             }
-            Some(Refusal::IdInUse | Refusal::Damaged) | None => {
+            Some(Refusal::IdInUse | Refusal::Damaged | Refusal::NoRoom | Refusal::WantsTls | Refusal::Stranger)
+            | None => {
                 if self.attempt.elapsed() >= GOOD_AFTER {
                     self.next = SHORTEST;
                 }

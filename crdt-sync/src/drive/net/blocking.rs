@@ -10,9 +10,9 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use super::backoff::Backoff;
-use super::stream::{Arrival, HEAD_BYTES, head, place};
+use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
-use crate::drive::core::refusal::{Refusal, refusal_of_stream};
+use crate::drive::core::refusal::{Refusal, no_room_frame, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::types::PeerId;
@@ -104,11 +104,20 @@ fn stopped_never() -> &'static AtomicBool {
 }
 
 /// Runs one link until it ends or `stopped` is set. This thread reads, and a second one writes. Returns why it has
-/// ended, which decides the backoff. If the node takes no further link, it returns `Ok` at once.
+/// ended, which decides the backoff. If the node takes no further link, it tells the peer so, and returns `Ok`.
 fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()> {
     stream.set_nodelay(true)?;
     stream.set_write_timeout(Some(WRITE_WITHIN))?;
-    let Some((peer, link)) = core.link_up(|_, _, _| ()) else { return Ok(()) };
+    let Some((peer, link)) = core.link_up(|_, _, _| ()) else {
+        if !core.is_closed() {
+            write_frame(stream, &no_room_frame(&core.limits))?;
+
+            // To close the socket before the peer's introduction is read would reset the connection.
+            stream.set_read_timeout(Some(FAREWELL_WITHIN))?;
+            let _ = io::copy(&mut stream.take(1_024), &mut io::sink());
+        }
+        return Ok(());
+    };
     // Nothing is sent on this channel. Dropping `reader_alive` tells the writer that the reader has ended.
     let (reader_alive, reader_ended) = mpsc::channel::<()>();
     thread::scope(|scope| {
@@ -154,7 +163,11 @@ fn read_frames(stream: &TcpStream, core: &Driver, peer: PeerId, stopped: &Atomic
     loop {
         core.disk.wait_room(core.limits.held_bytes_max);
         let mut head = [0; HEAD_BYTES];
-        fill(stream, &mut head, stopped, first_frame_by, || ())?;
+        let filled = fill(stream, &mut head, stopped, first_frame_by, || ());
+        if is_tls_alert(&head) {
+            return Err(io::Error::other(Refusal::WantsTls));
+        }
+        filled?;
 
         // `place` is the range of the frame, counted from the start of its head. It is `None` for a bad length, which
         // is thus found before the frame is buffered. Then pass on an empty frame, which the replica refuses as

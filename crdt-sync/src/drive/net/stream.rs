@@ -49,6 +49,12 @@ fn length(head: [u8; HEAD_BYTES], bytes_max: usize) -> Option<usize> {
     (both as u32 == !length && length as usize <= bytes_max).then_some(length as usize)
 }
 
+/// Returns whether these bytes begin with the fatal alert by which a TLS server answers a plain link. They are one byte
+/// short of a head, and their two lengths would contradict each other.
+pub(super) fn is_tls_alert(bytes: &[u8]) -> bool {
+    matches!(bytes, [0x15, 3, _, 0, 2, 2, _, ..])
+}
+
 /// Where the frame lies, counted from the start of its head; none as for [`length`].
 ///
 /// Release `b7c24c6` writes the length once, so its frame begins inside the head. Its `Open` is let through, so that the

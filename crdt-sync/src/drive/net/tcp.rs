@@ -30,11 +30,11 @@ pub(crate) use tls::server as server_tls;
 
 use self::turn::Turn;
 use super::backoff::Backoff;
-use super::stream::{Arrival, HEAD_BYTES, head, place};
+use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::link::Outgoing;
-use crate::drive::core::refusal::{Refusal, refusal_of_stream};
+use crate::drive::core::refusal::{Refusal, no_room_frame, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::types::{Limits, Now, PeerId};
@@ -215,6 +215,9 @@ impl Decoder for Frames<'_> {
     type Error = io::Error;
 
     fn decode(&mut self, from: &mut BytesMut) -> io::Result<Option<Bytes>> {
+        if is_tls_alert(from) {
+            return Err(io::Error::other(Refusal::WantsTls));
+        }
         let Some(head) = from.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
         // Checked before the frame is buffered.
         let Some(place) = place(*head, self.core.limits.frame_bytes_max) else {
@@ -295,7 +298,7 @@ impl Throttle for () {
 
 /// Runs one link until it ends, over anything that carries frames. It adds the link to the node, reads and writes at
 /// the same time, and removes the link when either fails or the node cuts it. `throttle` limits the rate of incoming
-/// frames. Returns `Ok` at once if the node takes no further link.
+/// frames. If the node takes no further link, it tells the peer so, and returns `Ok`.
 pub(crate) async fn run<T: Throttle>(
     core: &Arc<Driver>,
     mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin,
@@ -307,7 +310,14 @@ pub(crate) async fn run<T: Throttle>(
     #[cfg(feature = "relay")]
     let awake = core.wake_for_link().await;
     let up = core.call(|core| core.link_up(prepare).map(|(peer, link)| (Up { core: Arc::clone(core), peer }, link)));
-    let Some((up, link)) = up.await.flatten() else { return Ok(()) };
+    let Some((up, link)) = up.await.flatten() else {
+        // Without an answer, a newcomer would take itself for the first of its group.
+        if !core.is_closed() {
+            timeout(WRITE_WITHIN, outgoing.send(no_room_frame(&core.limits))).await??;
+            linger(incoming).await;
+        }
+        return Ok(());
+    };
     #[cfg(feature = "relay")]
     drop(awake);
 
@@ -384,10 +394,14 @@ pub(crate) async fn run<T: Throttle>(
 
     let refusal = link.refusal();
     if refusal.is_some_and(Refusal::is_told) {
-        // The peer was sent a refusal. Keep reading for a moment: closing the socket while the peer writes resets the
-        // connection, and some systems then drop what the peer has not read yet. A peer that misses the refusal would
-        // reconnect at once.
-        let _ = timeout(FAREWELL_WITHIN, async { while let Some(Ok(_)) = incoming.next().await {} }).await;
+        linger(incoming).await;
     }
     Refusal::ended(refusal, ended)
+}
+
+/// Keeps reading for a moment after the peer was sent a refusal. Closing the socket while the peer writes resets the
+/// connection, and some systems then drop what the peer has not read yet. A peer that misses the refusal would reconnect
+/// at once.
+async fn linger(mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin) {
+    let _ = timeout(FAREWELL_WITHIN, async { while let Some(Ok(_)) = incoming.next().await {} }).await;
 }

@@ -18,6 +18,8 @@ use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::types::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
+#[cfg(feature = "drive")]
+use crate::wire::frame::GOSSIP;
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
 
@@ -164,6 +166,16 @@ impl<S: Model> Replica<S> {
             return self.refuse(from, 0, reason);
         }
 
+        // An unknown replica may be a newcomer whose id has not spread yet, so this is no incompatibility. Only the first
+        // introduction is checked, as a member may go on under a fresh id.
+        #[cfg(feature = "foca")]
+        if self.links.get(from).is_some_and(|peer| peer.must_be_known && peer.open.is_none())
+            && open.names().all(|id| self.roster.is_stranger(id))
+        {
+            self.send_refusal(from, GOSSIP, RefuseReason::Busy);
+            return self.links.end_link(&mut self.events, from);
+        }
+
         // A relay records which user owns which id. `claim` takes an id for this link's user, and fails if it is
         // another user's.
         let owners = self.links.get(from).and_then(|peer| peer.owners.as_ref());
@@ -294,14 +306,6 @@ impl<S: Model> Replica<S> {
             return Some(RefuseReason::IdInUse);
         }
 
-        // Only the first introduction is checked, as a member may go on under a fresh id.
-        #[cfg(feature = "foca")]
-        if self.links.get(from).is_some_and(|peer| peer.must_be_known && peer.open.is_none())
-            && open.names().all(|id| self.roster.is_stranger(id))
-        {
-            return Some(RefuseReason::Forbidden);
-        }
-
         let certificate = self.links.get(from).and_then(|peer| peer.certificate.as_deref());
         let applicant = Applicant { peer: from, open, certificate };
         let may = self.config.authorise.as_ref().is_none_or(|authorise| authorise.allows(&applicant));
@@ -323,12 +327,18 @@ impl<S: Model> Replica<S> {
             }
             RefuseReason::RetiredId => self.identity_lost(None, now),
             RefuseReason::Version | RefuseReason::Schema | RefuseReason::Mode | RefuseReason::Forbidden => {
-                // A stranger that wants no link is neither waited for, nor ever taken for a member.
                 #[cfg(feature = "drive")]
-                if let Some(id) = self.links.get(from).and_then(Peer::member).filter(|id| self.roster.is_stranger(*id))
-                {
-                    self.roster.forget(id);
-                }
+                self.forget_stranger(from);
+                self.links.close_link(&mut self.events, from, refuse.reason);
+            }
+            // The peer's group does not know this replica. The peer closes the link, and dials again.
+            #[cfg(feature = "drive")]
+            RefuseReason::Busy if refuse.kind == GOSSIP => self.forget_stranger(from),
+            // In place of the peer's introduction, this says that it has no room for another link.
+            #[cfg(feature = "drive")]
+            RefuseReason::Busy
+                if self.links.get(from).is_some_and(|peer| peer.kind == LinkKind::Stream && peer.open.is_none()) =>
+            {
                 self.links.close_link(&mut self.events, from, refuse.reason);
             }
             RefuseReason::ReadOnly => {
@@ -348,6 +358,14 @@ impl<S: Model> Replica<S> {
                 OPEN => self.links.note_knows_another(from),
                 _ => {}
             },
+        }
+    }
+
+    /// Forgets a peer that wants no link, unless it has ever counted. It is then neither waited for, nor taken for a member.
+    #[cfg(feature = "drive")]
+    fn forget_stranger(&mut self, link: PeerId) {
+        if let Some(id) = self.links.get(link).and_then(Peer::member).filter(|id| self.roster.is_stranger(*id)) {
+            self.roster.forget(id);
         }
     }
 

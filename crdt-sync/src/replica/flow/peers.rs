@@ -116,6 +116,12 @@ impl<S: Model> Replica<S> {
         self.links.refuse_strangers(link);
     }
 
+    /// Returns whether such a link was closed before a known replica had introduced itself.
+    #[cfg(feature = "foca")]
+    pub(crate) fn has_turned_away(&self, link: crate::types::PeerId) -> bool {
+        self.links.get(link).is_some_and(|peer| peer.must_be_known && peer.closed && peer.open.is_none())
+    }
+
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {

@@ -10,7 +10,7 @@ mod table;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use crdt_core::ReplicaId;
 use tokio::sync::broadcast::error::RecvError;
@@ -38,7 +38,8 @@ pub struct Membership {
     /// a replica that the group knows.
     pub seeds: Vec<String>,
     /// The interval at which the node probes a random member. A member that does not answer is suspected for about
-    /// eight intervals, and then removed. So is one that has had no link for ten intervals. The node keeps dialling it, ever more slowly, so that a group that was split reunites.
+    /// eight intervals, and then removed. So is one that has had no link for ten intervals. The node keeps dialling it,
+    /// ever more slowly, so that a group that was split reunites.
     pub probe_every: Duration,
     /// The number of other members. A further node is [refused](crate::Health::refusal). As many former members are
     /// remembered, the oldest of which make room for new ones. The node connects to each member, so the number also stays
@@ -187,7 +188,10 @@ pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security)
         !address.ip().to_canonical().is_unspecified(),
         "cannot advertise {address}: give `Membership::new` the address at which other members reach this node"
     );
-    Group::start(node.core.driver(), membership, security)
+
+    // By the wall clock, this run is mostly newer than any earlier one at the same address.
+    let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);
+    Group::start(node.core.driver(), membership, security, since)
 }
 
 #[cfg(test)]

@@ -6,10 +6,13 @@
 //! A *group* is the nodes that have found each other in this way. At the start, a node *searches* for members, and does
 //! not count as caught up until that has ended.
 
+#[cfg(test)]
+mod tests;
+
 use std::cell::Cell;
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use crdt_core::ReplicaId;
 use tokio::net::{TcpStream, lookup_host};
@@ -23,7 +26,7 @@ use crate::drive::core::Driver;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
-use crate::drive::core::refusal::refusal_of_stream;
+use crate::drive::core::refusal::{Refusal, refusal_of_stream};
 use crate::drive::core::watch::Watch;
 use crate::drive::net::swim::BYTES_MAX;
 use crate::drive::net::tcp::{Security, Service, Side, serve};
@@ -107,8 +110,8 @@ pub(super) struct Group {
 
 impl Group {
     /// Joins a group: it observes the node's links, builds the table, starts to resolve the seeds, and spawns the task.
-    /// Returns the application's handle.
-    pub(super) fn start(core: Arc<Driver>, mut membership: Membership, security: Security) -> Members {
+    /// `since` is the wall clock in milliseconds. Returns the application's handle.
+    pub(super) fn start(core: Arc<Driver>, mut membership: Membership, security: Security, since: u64) -> Members {
         let queue = Inputs::default();
         // A node has only one observer of each type, so remove that of an earlier group.
         core.dismiss::<Listener>();
@@ -123,8 +126,6 @@ impl Group {
         // A full group needs one more link to tell a newcomer so.
         membership.members_max = membership.members_max.min(core.limits.links_max.saturating_sub(1).max(1));
 
-        // By the wall clock, this run is mostly newer than any earlier one at the same address.
-        let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);
         let now = core.now().steady;
         let mut table = Table::new(&membership, since, random(), now);
 
@@ -191,6 +192,11 @@ impl Group {
                     tracing::info!(?event, "membership changed");
                     self.notify_replica(event);
                     let _ = self.events.send(event);
+                }
+                #[cfg_attr(not(feature = "tracing"), allow(unused_variables))]
+                Action::ReportStranger(address) => {
+                    #[cfg(feature = "tracing")]
+                    tracing::warn!(%address, "an unknown replica has a lost member's address: give it seeds if it is to join");
                 }
                 // No member was found, so there is nobody to catch up with.
                 Action::EndSearch { is_first: true } => self.core.with_replica(|replica, now| replica.note_first(now)),
@@ -285,5 +291,8 @@ async fn dial(core: Arc<Driver>, security: Security, Target { addr, is_seed }: T
     };
     let ended = link.await;
     crate::drive::net::trace_link(&addr, &ended);
+    if Refusal::behind(&ended) == Some(Refusal::Stranger) {
+        queue.push(Input::Stranger(addr));
+    }
     queue.push(Input::DialEnded(addr, refusal_of_stream(&ended)));
 }

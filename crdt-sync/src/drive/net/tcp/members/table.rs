@@ -7,7 +7,8 @@
 //! | a lost member | after an eighth of the time since then |
 //!
 //! A full group dials only its members, and tells a newcomer that it is full. Only a seed may be a replica that the group
-//! does not know yet.
+//! does not know yet. The address of a newcomer may spread before its id, so an unknown replica is dialled again as if it
+//! had not answered.
 //!
 //! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
 //! A seed that only listens never gossips, so its link is closed only if it does not answer the replica.
@@ -70,6 +71,8 @@ pub(super) enum Input {
     Dialled(PeerId, SocketAddr),
     /// An attempt has failed, or its link has ended. If it was refused, this says why.
     DialEnded(SocketAddr, Option<ErrorKind>),
+    /// An unknown replica has answered at this address, which is no seed. The attempt ends.
+    Stranger(SocketAddr),
     /// The peer has introduced itself.
     Opened(PeerId, ReplicaId),
     Heard(PeerId, Vec<u8>),
@@ -87,6 +90,8 @@ pub(super) enum Action {
     /// The replica is to ask the peer for an answer, and to close the link if none comes.
     Check(PeerId),
     Report(MemberEvent),
+    /// An unknown replica keeps answering at the address of a lost member.
+    ReportStranger(SocketAddr),
     /// All members that could be found at the start are linked, or there are none.
     EndSearch {
         is_first: bool,
@@ -118,6 +123,10 @@ struct Entry {
     refusal: Option<ErrorKind>,
     /// It has said during this attempt that its group is full.
     is_full: bool,
+    /// It has said so during the last attempt.
+    was_full: bool,
+    /// How often an unknown replica has answered since the group has lost the member.
+    stranger_answers: u32,
     is_dialling: bool,
     /// Attempts that have ended since it last came up.
     attempts: u32,
@@ -250,6 +259,7 @@ impl Table {
                 link.was_dialled = true;
             }
             Input::DialEnded(addr, refusal) => self.end_dial(addr, refusal, now),
+            Input::Stranger(addr) => self.note_stranger(addr),
             Input::Opened(link, replica) => self.links.entry(link, now).replica = Some(replica),
             Input::Heard(link, bytes) => self.hear(link, &bytes, now),
             Input::HasData => self.has_data = true,
@@ -420,6 +430,7 @@ impl Table {
         entry.status = Status::Up;
         entry.reached = now;
         entry.attempts = 0;
+        entry.stranger_answers = 0;
         entry.next_dial = now + wait;
     }
 
@@ -545,6 +556,18 @@ impl Table {
         next
     }
 
+    /// Reports an unknown replica at a lost address, once. Its first answer may be that of a member which has just restarted.
+    fn note_stranger(&mut self, addr: SocketAddr) {
+        if !self.swim.up().contains(&addr)
+            && let Some(entry) = self.entries.get_mut(&addr)
+        {
+            entry.stranger_answers = entry.stranger_answers.saturating_add(1);
+            if entry.stranger_answers == 2 {
+                self.actions.push_back(Action::ReportStranger(addr));
+            }
+        }
+    }
+
     /// Notes the refusal of an attempt that has ended, and schedules the next one with jitter. A lost member waits an eighth
     /// of the time since it was lost. For seeds and members, the pause doubles from 100 ms.
     fn end_dial(&mut self, addr: SocketAddr, refusal: Option<ErrorKind>, now: Steady) {
@@ -553,12 +576,13 @@ impl Table {
         let soon_max = self.probes(SEEDS_EVERY);
         let lost_max = self.probes(LOST_EVERY_MAX);
 
-        // A newcomer that is refused as unknown knows this node, and dials it meanwhile.
+        // Both ends warn of each refusal, and somebody has to mend its cause.
         let pause_min = if refusal.is_some() { self.probes(HEAD_START) } else { Duration::ZERO };
         let Some(entry) = self.entries.get_mut(&addr) else { return };
 
         // At any address but a seed, a misfit is somebody else's process, and says nothing about this node.
         let is_full = std::mem::take(&mut entry.is_full);
+        entry.was_full = is_full;
         entry.refusal = if is_full { Some(ErrorKind::Busy) } else { refusal.filter(|_| is_seed) };
         if is_full || self.search_ends.is_some() {
             self.shut_out_by = entry.refusal.or(self.shut_out_by);
@@ -578,7 +602,7 @@ impl Table {
     fn review_refusals(&mut self) {
         for (addr, (_, link)) in &self.routes {
             if let Some(entry) = self.entries.get_mut(addr).filter(|_| link.replica.is_some()) {
-                entry.refusal.take_if(|kind| *kind != ErrorKind::Busy || link.has_gossiped);
+                entry.refusal.take_if(|_| !entry.was_full || link.has_gossiped);
             }
         }
         if self.count_peers() > 0 {

@@ -33,6 +33,8 @@ struct Process {
     reported: BTreeMap<SocketAddr, ReplicaId>,
     is_first: Option<bool>,
     dials: usize,
+    /// The addresses at which it has reported a stranger.
+    warnings: Vec<SocketAddr>,
     /// Processes with different schemas refuse each other.
     schema: u64,
     /// The other replicas that it knows, and when it last heard each. Linked processes tell each other of them.
@@ -102,6 +104,7 @@ impl World {
             reported: BTreeMap::new(),
             is_first: None,
             dials: 0,
+            warnings: Vec::new(),
             schema: 1,
             roster: BTreeMap::new(),
             retired: BTreeSet::new(),
@@ -145,18 +148,20 @@ impl World {
     /// Connects two processes and reports that to both, or reports a failed attempt if the target is gone, on another side,
     /// or refused.
     fn dial(&mut self, from: SocketAddr, Target { addr: target, is_seed }: Target) {
-        let refused = Input::DialEnded(target, Some(ErrorKind::Incompatible));
         if self.strangers.contains(&target) {
             assert!(!is_seed, "a stranger is let in");
-            return self.tell(from, refused);
+            return self.meet_stranger(from, target);
         }
         let reached = self.processes.get(&target).filter(|other| other.side == self.processes[&from].side);
         let Some(theirs) = reached.map(|other| other.replica) else {
             return self.tell(from, Input::DialEnded(target, None));
         };
         let dialler = &self.processes[&from];
-        if dialler.schema != self.processes[&target].schema || !is_seed && !dialler.roster.contains_key(&theirs) {
-            return self.tell(from, refused);
+        if dialler.schema != self.processes[&target].schema {
+            return self.tell(from, Input::DialEnded(target, Some(ErrorKind::Incompatible)));
+        }
+        if !is_seed && !dialler.roster.contains_key(&theirs) {
+            return self.meet_stranger(from, target);
         }
 
         self.names += 1;
@@ -165,6 +170,12 @@ impl World {
         self.tell(from, Input::Dialled(link, target));
         self.tell(from, Input::Opened(link, theirs));
         self.tell(target, Input::Opened(link, self.processes[&from].replica));
+    }
+
+    /// Ends an attempt at which an unknown replica has answered.
+    fn meet_stranger(&mut self, from: SocketAddr, target: SocketAddr) {
+        self.tell(from, Input::Stranger(target));
+        self.tell(from, Input::DialEnded(target, None));
     }
 
     /// Lets a process hear of another one, and of all replicas that this knows or has retired.
@@ -245,6 +256,7 @@ impl World {
             Action::Report(MemberEvent::Left(member) | MemberEvent::Lost(member)) => {
                 assert_eq!(process.reported.remove(&member.address), Some(member.replica));
             }
+            Action::ReportStranger(address) => process.warnings.push(address),
             Action::EndSearch { is_first } => assert_eq!(process.is_first.replace(is_first), None),
             Action::ReadRoster => {
                 let now = Steady(self.now);
@@ -519,6 +531,17 @@ fn a_node_is_ready_exactly_if_it_is_in_the_group_whatever_is_refused_split_resta
             assert!(world.processes.keys().all(|addr| world.is_ready(*addr)), "{story}");
         }
     }
+}
+
+#[test]
+fn each_member_warns_once_of_a_stranger_at_a_lost_address() {
+    let mut world = World::new(1, 3);
+    let lost = world.any();
+    world.kill(lost);
+    world.pass(6);
+    world.strangers.insert(lost);
+    world.pass(300);
+    assert!(world.processes.values().all(|process| process.warnings == [lost]));
 }
 
 #[test]
