@@ -90,7 +90,7 @@ test("numbers that were never given out, or were given back, are refused by ever
   const empty = new Uint8Array();
   for (const number of [doc, doc + 1, 0xffff_ffff, 12_345]) {
     for (const [name, f] of Object.entries(raw)) {
-      if (["default", "initSync", "open", "load_begin", "codec_open", "scope_of", "counter", "compare"].includes(name) || name.startsWith("__")) continue;
+      if (["default", "initSync", "open", "load_begin", "codec_open", "scope_of", "bare_state", "counter", "compare"].includes(name) || name.startsWith("__")) continue;
       const text = /^(?:async )?function \w+\(([^)]*)\)/.exec(f.toString())[1];
       const rest = text.split(", ").slice(1).map((name) => (/^(key|value|to|id|version|encoded|frame|bytes|rows)$/.test(name) ? empty : 0));
       const said = f(number, ...rest);
