@@ -147,6 +147,7 @@ test("rows that a policy hides do not pass for missing ones", async (context) =>
     alter table crdt_documents enable row level security; alter table crdt_journal enable row level security`);
   const relay = await startApi(context, API + tableOf(asPlain(database)));
   assert.equal((await relay.get("a")).status, 503);
+  assert.match(`${(await relay.call("GET", "status")).problem}`, /BYPASSRLS/, "the relay is not ready");
   assert.match(relay.documents("backup", relay.file("backup")).stderr, /row-level security.*BYPASSRLS/);
   assert.match(owner.documents("backup", owner.file("backup")).stdout, /^1 documents/);
 });

@@ -93,8 +93,11 @@ impl Tables {
         Ok(crdt_core::ReplicaId::from_bytes(id.to_bytes()))
     }
 
+    /// Readiness rests on this. So it names the tables of the documents, and fails if this role may not read all their rows.
     pub(super) fn count(&self) -> Stored<usize> {
-        Ok(column::<i64>(&self.0.one("select documents from crdt_store", Vec::new())?, 0)?.try_into().unwrap_or(0))
+        const COUNT: &str =
+            "select documents from crdt_store where not exists (select from crdt_documents, crdt_journal where false)";
+        Ok(column::<i64>(&self.0.one(COUNT, Vec::new())?, 0)?.try_into().unwrap_or(0))
     }
 
     pub(super) fn entries(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
