@@ -12,6 +12,7 @@ import { Page } from "./page/Page";
 import { linkTo, useRoute } from "./route";
 import { Connection } from "./shell/Connection";
 import { Sidebar } from "./shell/Sidebar";
+import { BinnedUnseen } from "./trees/BinnedUnseen";
 import { IconButton } from "./ui/IconButton";
 import { Pending } from "./ui/Pending";
 import "./shell/shell.css";
@@ -47,7 +48,10 @@ function Shell({ workspace }: { workspace: WorkspaceDoc }) {
       </header>
       <Sidebar pages={workspace.root.pages} current={node?.id} onLeave={() => setShowsPages(false)} />
       <Overruled pages={workspace.root.pages} />
-      <main>{node ? <Page key={key} workspace={workspace} node={node} /> : <p className="blank">{isWaiting ? "Loading…" : missing}</p>}</main>
+      <main>
+        <BinnedUnseen tree={workspace.root.pages} onRestore={(id) => workspace.root.pages.restore(id)} />
+        {node ? <Page key={key} workspace={workspace} node={node} /> : <p className="blank">{isWaiting ? "Loading…" : missing}</p>}
+      </main>
     </div>
   );
 }

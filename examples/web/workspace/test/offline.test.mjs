@@ -113,3 +113,45 @@ test("the workspace is local-first", async (context) => {
     await bob.sees(".history :is(.blank, .problem)", ["No versions"]);
   });
 });
+
+test("what is done offline does not vanish in silence", async (context) => {
+  const [browser, url] = await Promise.all([startChromium(), startDemo(context)]);
+  context.after(() => browser.close());
+  const [ada, bob] = [await User.at(browser, url), await User.at(await browser.createBrowserContext(), url)];
+  const both = (act) => Promise.all([ada, bob].map(act));
+  await Promise.all([ada.enter("Your name", "Ada"), bob.enter("Your name", "Bob")]);
+  /** Ada is offline while both edit. */
+  const apart = async (edit) => {
+    await both((user) => user.synced());
+    await ada.click("Online");
+    await edit();
+    await bob.synced();
+    await ada.click("Online");
+    await ada.synced();
+    assert.deepEqual([...ada.errors, ...bob.errors], []);
+  };
+
+  await context.test("a notice names what was added to a binned column or page, and the bin names all that it holds", async () => {
+    await both((user) => user.open("Roadmap"));
+    await both((user) => user.find("Done"));
+    await apart(async () => {
+      await ada.enter("New card in Doing", "Order a cake");
+      await ada.pressOn("Roadmap", "Shift+ArrowDown", "Shift+ArrowRight");
+      await bob.click("Actions for Doing", "Move to the bin", "Actions for Done", "Move to the bin");
+      await bob.click("Actions for Handbook", "Move to the bin");
+      await bob.sees(".binned", []);
+    });
+    const ofPage = "Somebody put “Roadmap” into “Handbook” while that was being moved to the bin.";
+    const ofCard = "Somebody put “Order a cake” into “Doing” while that was being moved to the bin.";
+    await both((user) => user.sees(".binned p", [ofPage, ofCard]));
+    await ada.inspect("binned");
+    await ada.click("Restore all of it");
+    await bob.sees(".pages ul ul a", ["Meeting notes", "Roadmap"]);
+    await ada.click("Deleted cards");
+    await ada.sees("dialog li", /Doingwith “Design the home page”, “Test on phones”, and “Order a cake”/);
+    await ada.inspect("bin");
+    await ada.click("Close", "Leave it in the bin");
+    await both((user) => user.sees(".binned, .overruled", []));
+    await bob.sees(".column h2", ["To do"]);
+  });
+});

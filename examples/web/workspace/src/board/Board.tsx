@@ -5,6 +5,7 @@ import { useEffect, useState } from "react";
 import type { BoardField, PageDoc } from "../data/schema";
 import { useSession } from "../data/session";
 import { Bin } from "../trees/Bin";
+import { BinnedUnseen } from "../trees/BinnedUnseen";
 import { Dialog } from "../ui/Dialog";
 import { LineForm } from "../ui/LineForm";
 import { useText } from "../ui/useText";
@@ -28,6 +29,7 @@ export function Board({ doc, presence }: { doc: PageDoc; presence: Presence<Valu
     });
   return (
     <>
+      <BinnedUnseen tree={board} onRestore={restore} />
       <div className="board-tools">
         <LineForm label="New column" action="Add" onSubmit={addColumn} />
         <Bin label="Deleted cards" tree={board} onRestore={restore} />

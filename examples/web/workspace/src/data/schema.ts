@@ -6,8 +6,11 @@ const isString = (value: unknown): value is string => typeof value === "string";
 const isTime = (value: unknown): value is number => typeof value === "number" && Math.abs(value) < 8e15;
 const string = () => t.lwwRegister({ check: isString });
 
+/** The ids of a node and of all that was below it, as seen by whoever moved it to the bin. */
+export const binnedWith = t.orSet({ check: isString });
+
 /** `key` names the page's document. */
-const entry = t.struct({ key: string(), title: t.text(), isBoard: t.ewFlag() });
+const entry = t.struct({ key: string(), title: t.text(), isBoard: t.ewFlag(), binnedWith });
 
 export const workspaceSchema = {
   pages: t.tree(entry),
@@ -18,7 +21,7 @@ export const workspaceSchema = {
 const message = t.struct({ author: string(), text: string(), time: t.lwwRegister({ check: isTime }) });
 /** `key` is the id of its mark in the body. */
 const thread = t.struct({ key: string(), quote: string(), isResolved: t.ewFlag(), messages: t.wholeList(message) });
-const card = t.struct({ title: t.text(), notes: t.text(), isColumn: t.ewFlag() });
+const card = t.struct({ title: t.text(), notes: t.text(), isColumn: t.ewFlag(), binnedWith });
 
 export const pageSchema = {
   body: t.richText(),

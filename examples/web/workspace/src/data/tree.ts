@@ -1,18 +1,38 @@
-import type { TreeField, TreeNode, TreeSnapshot } from "crdt-wasm";
+import type { FieldOf, TreeField, TreeNode, TreeSnapshot } from "crdt-wasm";
+
+import type { binnedWith } from "./schema";
 
 /** What the pages and a board have in common. */
 export type AnyTree = Pick<
-  TreeField<unknown, { readonly title: string }>,
-  "snapshot" | "subscribe" | "children" | "parentOf" | "indexOf" | "canMove" | "move" | "trash"
+  TreeField<{ readonly binnedWith: FieldOf<typeof binnedWith> }, { readonly title: string; readonly binnedWith: readonly string[] }>,
+  "snapshot" | "subscribe" | "get" | "children" | "parentOf" | "indexOf" | "canMove" | "move" | "trash"
 >;
 
 export const titleOf = (node: TreeNode<{ readonly title: string }> | undefined) => node?.data.title.trim() || "Untitled";
 
-/** Also those in the bin. */
-export function allNodes<S>({ root, bin, strays }: TreeSnapshot<S>): TreeNode<S>[] {
-  const nodes = [...root, ...bin, ...strays];
+const TITLES_MAX = 5;
+
+/** Names the first few nodes, and counts the others. */
+export function titlesOf(nodes: readonly TreeNode<{ readonly title: string }>[]): string {
+  const titles = nodes.slice(0, TITLES_MAX).map((node) => `“${titleOf(node)}”`);
+  if (nodes.length > TITLES_MAX) titles.push(`${nodes.length - TITLES_MAX} more`);
+  return new Intl.ListFormat("en").format(titles);
+}
+
+export function withDescendants<S>(tops: readonly TreeNode<S>[]): TreeNode<S>[] {
+  const nodes = [...tops];
   for (const node of nodes) nodes.push(...node.children);
   return nodes;
+}
+
+/** Also those in the bin. */
+export const allNodes = <S>({ root, bin, strays }: TreeSnapshot<S>) => withDescendants([...root, ...bin, ...strays]);
+
+/** Notes what goes to the bin with a node. Whatever else turns up below it was put there at the same time. */
+export function noteContents(tree: AnyTree, id: string) {
+  const ids = [id];
+  for (const parent of ids) ids.push(...tree.children(parent));
+  tree.get(id).binnedWith.assign(ids);
 }
 
 export type Side = "before" | "after" | "inside";

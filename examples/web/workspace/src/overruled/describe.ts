@@ -38,7 +38,7 @@ function quote(data: unknown): string {
 function textOf(data: unknown): string {
   if (typeof data === "string") return data;
   const parts = Object.entries(Object(data)).filter(
-    ([name]) => !["id", "key", "attrs", "marks", "embed", "author"].includes(name),
+    ([name]) => !["id", "key", "attrs", "marks", "embed", "author", "binnedWith"].includes(name),
   );
   return parts
     .map(([, part]) => textOf(part))

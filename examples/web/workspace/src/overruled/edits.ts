@@ -23,6 +23,9 @@ const PREFIX = "overruled ";
 const isFormatOfDeletedText = ({ kind, shown, by }: Conflict) =>
   kind === "styled" && !by && Object.values(Object(shown)).every((value) => value === null);
 
+/** The application wrote it, and not the user. */
+const isBookkeeping = ({ path }: Conflict) => path.includes("binnedWith");
+
 function open({ documents, settings }: Session, documentId: string) {
   const schema: Schema = documentId === settings.workspace ? workspaceSchema : pageSchema;
   return documents.open({ schema, documentId });
@@ -31,7 +34,7 @@ function open({ documents, settings }: Session, documentId: string) {
 /** Call it when the document is opened. It then also reports what was hidden while it was closed. */
 export function watchOverruled(doc: StoredDoc<Schema>) {
   doc.onConflict((conflict) => {
-    if (!conflict.local || isFormatOfDeletedText(conflict)) return;
+    if (!conflict.local || isFormatOfDeletedText(conflict) || isBookkeeping(conflict)) return;
     const { documentId } = doc;
     const { kind, replica, path, written } = conflict;
     const edit = btoa(Array.from(conflict.edit, (byte) => String.fromCharCode(byte)).join(""));

@@ -2,7 +2,7 @@ import { useField } from "crdt-wasm/react";
 import { Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { type AnyTree, titleOf } from "../data/tree";
+import { type AnyTree, titleOf, titlesOf, withDescendants } from "../data/tree";
 import { Dialog } from "../ui/Dialog";
 
 export function Bin({ label, tree, onRestore }: { label: string; tree: AnyTree; onRestore: (id: string) => void }) {
@@ -21,7 +21,10 @@ export function Bin({ label, tree, onRestore }: { label: string; tree: AnyTree; 
           <ul className="rows">
             {nodes.map((node) => (
               <li key={node.id}>
-                <span>{titleOf(node)}</span>
+                <span>
+                  {titleOf(node)}
+                  {node.children.length > 0 && <small>with {titlesOf(withDescendants(node.children))}</small>}
+                </span>
                 <button className="outlined" aria-label={`Restore ${titleOf(node)}`} onClick={() => onRestore(node.id)}>Restore</button>
               </li>
             ))}

@@ -2,7 +2,7 @@
 import type { KeyboardEvent } from "react";
 import { flushSync } from "react-dom";
 
-import { type AnyTree, neighbours, place, type Side } from "../data/tree";
+import { type AnyTree, neighbours, noteContents, place, type Side } from "../data/tree";
 import type { MenuItem } from "../ui/Menu";
 
 const ARROWS = { ArrowUp: "↑", ArrowDown: "↓", ArrowLeft: "←", ArrowRight: "→" };
@@ -31,6 +31,7 @@ export function moving(tree: AnyTree, id: string, moves: () => Move[]) {
   const trash = () => {
     const [before, after] = neighbours(tree, id);
     const next = after ?? before ?? tree.parentOf(id);
+    noteContents(tree, id);
     tree.trash(id);
     report("Moved to the bin", next);
   };
