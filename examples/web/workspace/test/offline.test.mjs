@@ -154,4 +154,22 @@ test("what is done offline does not vanish in silence", async (context) => {
     await both((user) => user.sees(".binned, .overruled", []));
     await bob.sees(".column h2", ["To do"]);
   });
+
+  await context.test("a reply reopens a thread that was resolved meanwhile", async () => {
+    await both((user) => user.open("Welcome"));
+    await bob.select("your device");
+    await bob.click("Comment");
+    await bob.enter("Your comment", "Which one?");
+    await ada.find("Reply");
+    await apart(async () => {
+      await ada.enter("Reply", "Any");
+      await bob.click("Resolve");
+      await bob.sees(".message p", []);
+    });
+    await both((user) => user.sees(".message p", ["Which one?", "Any"]));
+    await bob.click("Resolve");
+    await both((user) => user.sees(".message, .overruled", []));
+    await ada.click("Reopen");
+    await bob.sees(".message p", ["Which one?", "Any"]);
+  });
 });

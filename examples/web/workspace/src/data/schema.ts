@@ -18,7 +18,8 @@ export const workspaceSchema = {
   addresses: t.red(t.lwwMap({ check: isString })),
 };
 
-const message = t.struct({ author: string(), text: string(), time: t.lwwRegister({ check: isTime }) });
+/** `isSettled` says that somebody has resolved the thread with this message in view. */
+const message = t.struct({ author: string(), text: string(), time: t.lwwRegister({ check: isTime }), isSettled: t.ewFlag() });
 /** `key` is the id of its mark in the body. */
 const thread = t.struct({ key: string(), quote: string(), isResolved: t.ewFlag(), messages: t.wholeList(message) });
 const card = t.struct({ title: t.text(), notes: t.text(), isColumn: t.ewFlag(), binnedWith });
@@ -35,5 +36,6 @@ export type Pages = FieldOf<typeof workspaceSchema.pages>;
 export type PageNode = TreeNode<SnapshotOf<typeof entry>>;
 export type PageDoc = StoredDoc<typeof pageSchema>;
 export type ThreadField = FieldOf<typeof thread>;
+export type ThreadData = SnapshotOf<typeof thread>;
 export type BoardField = FieldOf<typeof pageSchema.board>;
 export type CardNode = TreeNode<SnapshotOf<typeof card>>;
