@@ -172,4 +172,30 @@ test("what is done offline does not vanish in silence", async (context) => {
     await ada.click("Reopen");
     await bob.sees(".message p", ["Which one?", "Any"]);
   });
+
+  await context.test("overruled formatting is told in plain words with its passage, also for a closed page", async () => {
+    const link = (user, href) => user.page.$eval(".tiptap", ({ editor }, to) => editor.commands.setLink({ href: to }), href);
+    await both((user) => user.open("Welcome"));
+    await apart(async () => {
+      await ada.select("Nobody");
+      await ada.click("Bullet list");
+      await ada.select("renames");
+      await link(ada, "/ada");
+      await ada.page.click(".tiptap input");
+      await ada.open("Handbook");
+      // Two changes outweigh one.
+      await bob.select("Nobody");
+      await bob.click("Numbered list", "Numbered list", "Quote");
+      await bob.select("renames it");
+      for (const href of ["/b", "/bob"]) await link(bob, href);
+      for (const _ of ["tick", "untick"]) await bob.page.click(".tiptap input");
+    });
+    const expected = [
+      "Welcome: You added a link to “renames”, and Bob formatted it differently.",
+      "Welcome: You put “Everything here is saved on your device first, and merges with what your team does. Nobody has to wait for a connection.” into a bullet list, and Bob formatted it differently.",
+      "Welcome: You ticked “Open this address in a private window, under another name”, and Bob formatted it differently.",
+    ];
+    await eventually(async () => assert.deepEqual((await ada.texts(".overruled li > p")).sort(), expected));
+    await ada.inspect("formatting");
+  });
 });

@@ -1,12 +1,18 @@
 import type { Conflict, Schema, StoredDoc } from "crdt-wasm";
 
 import { allNodes, type AnyTree, titleOf } from "../data/tree";
+import { formatting, passageOf } from "./formats";
 
 const LETTERS_MAX = 120;
 
 /** One sentence for the user. It is made once and stored, so it must stay true after later edits. */
-export function describe(doc: StoredDoc<Schema>, { kind, path, written, by = "somebody" }: Conflict): string {
-  if (kind === "styled") return `You formatted some text (${formatOf(written)}), and ${by} formatted it differently.`;
+export async function describe(doc: StoredDoc<Schema>, conflict: Conflict): Promise<string> {
+  const { kind, path, written, by = "somebody" } = conflict;
+  if (kind === "styled") {
+    // The edit is listed even if its text is gone, or the document cannot be copied.
+    const passage = await passageOf(doc, conflict).catch(() => "");
+    return `You ${formatting(written, quote(passage))}, and ${by} formatted it differently.`;
+  }
   if (kind === "removed") return `You wrote ${quote(written)} in something that ${by} deleted.`;
   if (kind === "overruled" && !written) return `You cleared something, and ${by} set it at the same time.`;
   if (kind === "overruled") return `You wrote ${quote(written)}, and ${by} replaced it.`;
@@ -19,12 +25,6 @@ export function describe(doc: StoredDoc<Schema>, { kind, path, written, by = "so
   const position = `position ${index + 1}${parent === "root" ? "" : ` in ${nameOf(parent)}`}`;
   const place = parent === "bin" || parent === "strays" ? "the bin" : position;
   return `You moved ${nameOf(path[1])} to ${place}, and a move by ${by} overruled that.`;
-}
-
-function formatOf(style: unknown): string {
-  const [name, value] = Object.entries(Object(style))[0] ?? [];
-  if (value === null) return `no ${name}`;
-  return typeof value === "string" || typeof value === "number" ? `${name} ${value}` : `${name}`;
 }
 
 function quote(data: unknown): string {

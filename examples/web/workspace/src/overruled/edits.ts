@@ -33,7 +33,7 @@ function open({ documents, settings }: Session, documentId: string) {
 
 /** Call it when the document is opened. It then also reports what was hidden while it was closed. */
 export function watchOverruled(doc: StoredDoc<Schema>) {
-  doc.onConflict((conflict) => {
+  doc.onConflict(async (conflict) => {
     if (!conflict.local || isFormatOfDeletedText(conflict) || isBookkeeping(conflict)) return;
     const { documentId } = doc;
     const { kind, replica, path, written } = conflict;
@@ -41,8 +41,8 @@ export function watchOverruled(doc: StoredDoc<Schema>) {
     // Each tab and each opening reports it. Later reports of a removal may have other bytes.
     const name = PREFIX + JSON.stringify([documentId, replica, path, kind === "removed" ? written : edit]);
     if (readLocal(name) !== null) return;
-    const noted = { documentId, time: Date.now(), words: describe(doc, conflict), conflict: { ...conflict, edit } };
-    writeLocal(name, JSON.stringify(noted));
+    const words = await describe(doc, conflict);
+    writeLocal(name, JSON.stringify({ documentId, time: Date.now(), words, conflict: { ...conflict, edit } }));
   });
 }
 
