@@ -175,6 +175,16 @@ test("Chromium and Firefox share a workspace", async (context) => {
     await bothSee(".tiptap h2", ["Try it now", "Two edits at once"]);
   });
 
+  await step("Enter in a title moves to the text", async () => {
+    await ada.click("Create", "New page");
+    await ada.sees("main h1", ["Untitled"]);
+    await ada.find("Text");
+    await ada.enter("Title", "Build");
+    await ada.type("Run make");
+    await bob.open("Build");
+    await bothSee(".tiptap p", ["Run make"]);
+  });
+
   await step("the link leads to the scenes", async () => {
     await bob.click("Scenes: how it works");
     await bob.sees("#state[data-state=synced]", /./);

@@ -1,6 +1,6 @@
 import type { Presence, Value } from "crdt-wasm";
 import { useDocument, useField, usePresence } from "crdt-wasm/react";
-import { useEffect } from "react";
+import { type KeyboardEvent, useEffect } from "react";
 
 import { Board } from "../board/Board";
 import { hasCopy } from "../data/copies";
@@ -36,7 +36,7 @@ export function Page({ workspace, node }: { workspace: WorkspaceDoc; node: PageN
     <article className="page">
       <div className="heading">
         <h1 className="unseen">{name}</h1>
-        <input ref={titleRef} className="title" aria-label="Title" placeholder="Untitled" autoFocus={title === ""} />
+        <input ref={titleRef} className="title" aria-label="Title" placeholder="Untitled" autoFocus={title === ""} onKeyDown={leaveOnEnter} />
         {presence && <People presence={presence} />}
         <Address workspace={workspace} pageKey={key} />
         {doc && <History doc={doc} isBoard={isBoard} />}
@@ -48,6 +48,13 @@ export function Page({ workspace, node }: { workspace: WorkspaceDoc; node: PageN
       {doc && presence ? <Content doc={doc} presence={presence} /> : <Pending error={error} />}
     </article>
   );
+}
+
+/** Moves on to the text, or to a board's field for a new column. */
+function leaveOnEnter(event: KeyboardEvent) {
+  if (event.key !== "Enter" || event.nativeEvent.isComposing) return;
+  event.preventDefault();
+  event.currentTarget.closest("article")?.querySelector<HTMLElement>("[role=textbox], .board-tools input")?.focus();
 }
 
 /** Adds the starter content, and warns if the page may differ from the server's. */
