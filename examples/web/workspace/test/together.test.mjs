@@ -185,6 +185,30 @@ test("Chromium and Firefox share a workspace", async (context) => {
     await bothSee(".tiptap p", ["Run make"]);
   });
 
+  await step("a comment on code has its passage, and a thread can be deleted when that is gone", async () => {
+    await ada.select("make", behind);
+    await ada.press("Enter");
+    await ada.type("``` make all");
+    await bothSee(".tiptap pre", ["make all"]);
+    await ada.select("make");
+    await ada.click("Code", "Comment");
+    await ada.enter("Your comment", "Which target?");
+    await bothSee(".tiptap :is(code [data-thread], [data-thread] code)", ["make"]);
+    await ada.select("all");
+    await ada.click("Comment");
+    await ada.enter("Your comment", "This one");
+    await bothSee(".tiptap pre [data-thread]", ["all"]);
+
+    await bob.click("Show in the text");
+    await eventually(async () => assert.equal(await bob.page.evaluate(() => getSelection().toString()), "make"));
+    await bob.press("Backspace");
+    await bothSee(".thread p.quote", ["makeNo longer in the text"]);
+    await ada.inspect("threads");
+    ada.page.once("dialog", (dialog) => dialog.accept());
+    await ada.page.click(".thread:has(p.quote) [title='Delete the thread']");
+    await bothSee(".message p", ["This one"]);
+  });
+
   await step("the link leads to the scenes", async () => {
     await bob.click("Scenes: how it works");
     await bob.sees("#state[data-state=synced]", /./);

@@ -1,4 +1,6 @@
 import { Mark } from "@tiptap/core";
+import { Code } from "@tiptap/extension-code";
+import { CodeBlock } from "@tiptap/extension-code-block";
 import { TaskItem, TaskList } from "@tiptap/extension-list";
 import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
@@ -15,4 +17,13 @@ const Comment = Mark.create({
 });
 
 /** What a page can hold. Undo comes with `Collaboration`. */
-export const CONTENT = [StarterKit.configure({ undoRedo: false }), TaskList, TaskItem.configure({ nested: true }), TableKit, Comment];
+export const CONTENT = [
+  StarterKit.configure({ undoRedo: false, code: false, codeBlock: false }),
+  // TipTap's code takes no other marks, and so no comments.
+  Code.extend({ excludes: "code bold italic strike underline link" }),
+  CodeBlock.extend({ marks: "comment" }),
+  TaskList,
+  TaskItem.configure({ nested: true }),
+  TableKit,
+  Comment,
+];
