@@ -209,6 +209,29 @@ test("Chromium and Firefox share a workspace", async (context) => {
     await bothSee(".message p", ["This one"]);
   });
 
+  await step("a thread lies beside its passage, and a click on the highlight brings it into view", async () => {
+    const boxOf = (selector) => ada.page.$eval(selector, (element) => element.getBoundingClientRect().toJSON());
+    await bob.page.$eval(".tiptap", ({ editor }) => {
+      for (const at of [editor.state.doc.content.size, 0]) editor.commands.insertContentAt(at, "<p>More</p>".repeat(40));
+    });
+    await ada.sees(".tiptap", /^(More){40}Run/);
+    await ada.select("More");
+    await eventually(async () => assert.ok(Math.abs((await boxOf(".thread")).top - (await boxOf("pre [data-thread]")).top) < 2));
+
+    for (const width of [375, 1280]) {
+      await ada.page.setViewport({ width, height: 720 });
+      await ada.select("More");
+      await ada.sees(".thread[aria-current=true]", []);
+      await ada.page.click("pre [data-thread]");
+      await ada.sees(".thread[aria-current=true] .message p", ["This one"]);
+      await eventually(async () => {
+        const { top, bottom } = await boxOf(".thread");
+        assert.ok(top > 0 && bottom < 720, `from ${top} to ${bottom} at ${width}`);
+      });
+      await ada.page.screenshot({ path: `${process.env.SCREENSHOTS}/workspace-beside-${width}.png` });
+    }
+  });
+
   await step("the link leads to the scenes", async () => {
     await bob.click("Scenes: how it works");
     await bob.sees("#state[data-state=synced]", /./);

@@ -1,6 +1,7 @@
 import { type Editor, useEditorState } from "@tiptap/react";
 import { useField } from "crdt-wasm/react";
 import { Check, RotateCcw, Trash2 } from "lucide-react";
+import { useEffect, useRef } from "react";
 
 import type { PageDoc } from "../data/schema";
 import { useSession } from "../data/session";
@@ -9,26 +10,54 @@ import { Avatar } from "../ui/Avatar";
 import { IconButton } from "../ui/IconButton";
 import { LineForm } from "../ui/LineForm";
 import { Time } from "../ui/Time";
-import { passagesOf, selectorOf } from "./passages";
+import { keepBeside, keysOf, passagesOf, selectorOf } from "./passages";
 
 export function Threads({ doc, editor }: { doc: PageDoc; editor: Editor }) {
   const { threads } = doc.root;
-  const ids = useField(threads, () => threads.ids());
-  const marked = useEditorState({ editor, selector: () => [...passagesOf(editor.state.doc).keys()] });
+  const all = useField(threads);
+  const { marked, atCaret } = useEditorState({
+    editor,
+    selector: () => {
+      const { nodeBefore, nodeAfter } = editor.state.selection.$from;
+      return { marked: [...passagesOf(editor.state.doc).keys()], atCaret: [...keysOf(nodeBefore), ...keysOf(nodeAfter)] };
+    },
+  });
+
   // A resolved or deleted thread keeps its mark, so that it can come back. Only open ones are highlighted.
-  const open = useField(threads, (all) => all.filter((thread) => !isClosed(thread)).map(({ key }) => selectorOf(key)).join());
+  const open = all.filter((thread) => !isClosed(thread)).map(({ key }) => key);
+  // Of overlapping passages, the one that begins last.
+  const current = marked.findLast((key) => atCaret.includes(key) && open.includes(key));
+
+  const rankOf = (id: string) => {
+    const rank = marked.indexOf(threads.get(id).key.value ?? "");
+    return rank < 0 ? marked.length : rank;
+  };
+  const ids = threads.ids().toSorted((one, other) => rankOf(one) - rankOf(other));
+  const list = useRef<HTMLElement>(null);
+  useEffect(() => (ids.length > 0 ? keepBeside(editor, list.current!) : undefined), [editor, ids.join()]);
+
   return (
-    <section className="threads" aria-label="Comments">
-      <style>{`.writing :is(${open}) { background: var(--comment) }`}</style>
+    <section ref={list} className="threads" aria-label="Comments">
+      <style>{`.writing :is(${open.map(selectorOf).join()}) { background: var(--comment) }`}</style>
+      {current && <style>{`.writing ${selectorOf(current)} { box-shadow: 0 2px var(--comment-line) }`}</style>}
       <h2 className="caption">Comments</h2>
       {ids.length === 0 && <p className="hint">Select some text to comment on it.</p>}
-      {ids.map((id) => <Thread key={id} doc={doc} id={id} editor={editor} marked={marked} />)}
+      {ids.map((id) => <Thread key={id} doc={doc} id={id} editor={editor} marked={marked} current={current} />)}
     </section>
   );
 }
 
-/** `marked` has the keys of the threads that have a passage. */
-function Thread({ doc, id, editor, marked }: { doc: PageDoc; id: string; editor: Editor; marked: string[] }) {
+interface Props {
+  doc: PageDoc;
+  id: string;
+  editor: Editor;
+  /** The keys of the threads that have a passage. */
+  marked: string[];
+  /** The key of the thread whose passage has the caret. */
+  current?: string;
+}
+
+function Thread({ doc, id, editor, marked, current }: Props) {
   const { user } = useSession();
   const thread = doc.root.threads.get(id);
   const data = useField(thread);
@@ -46,7 +75,7 @@ function Thread({ doc, id, editor, marked }: { doc: PageDoc; id: string; editor:
     if (isResolved) thread.isResolved.set(false);
   };
   return (
-    <div className="thread" data-resolved={isResolved}>
+    <div className="thread" data-key={key} aria-current={key === current} data-resolved={isResolved}>
       <div className="about">
         {marked.includes(key) ? (
           <button className="quote" title="Show in the text" onClick={selectText}>{quote}</button>
