@@ -38,6 +38,10 @@ test("all screens fit, and axe finds no barrier", async (context) => {
   await ada.click("Move right", "Online", "History");
   await ada.sees(".past mark", ["moved from Doing"]);
   await ada.inspect("board-history");
+  await ada.page.click(".versions li:last-child button");
+  await ada.click("What a restore would change");
+  await ada.sees(".past mark", ["moved from Done"]);
+  await ada.inspect("board-restore");
   await ada.click("Close", "Log out");
   await ada.inspect("logout");
   await ada.click("Stay");

@@ -77,7 +77,15 @@ test("Chromium and Firefox share a workspace", async (context) => {
     await ada.sees(".past [title^=Bob]", ["crew"]);
     await ada.sees(".past [title=Ada]", /^\snow$/);
     await bothSee("q", []);
-    await ada.click(MARKUP, "Restore this version");
+    await ada.click(MARKUP, "What a restore would change");
+    await ada.sees(".past .ProseMirror :is(del, ins)", ["crew", "team"]);
+    await bob.select("Try it", behind);
+    await bob.type(" all");
+    await bob.enter("Reply", "Late");
+    await ada.sees(".past .ProseMirror del", ["crew", " all"]);
+    await ada.sees(".past .notice", ["A restore deletes 1 comment."]);
+    await ada.inspect("restore");
+    await ada.click("Restore this version");
     await bothSee(".tiptap", /your team does/);
   });
 

@@ -10,7 +10,7 @@ import { LineForm } from "../ui/LineForm";
 import { Time } from "../ui/Time";
 import { useAction } from "../ui/useAction";
 import { useCutOff } from "../ui/useCutOff";
-import { Past } from "./Past";
+import { type Basis, Past } from "./Past";
 import { type PageVersions, useVersions } from "./versions";
 import "./history.css";
 
@@ -24,16 +24,17 @@ export function History({ doc, isBoard }: { doc: PageDoc; isBoard: boolean }) {
       <button className="outlined" onClick={() => setOpen(true)}><Clock />History</button>
       {isOpen && (
         <Dialog title="History" className={isOffline ? undefined : "history"} onClose={close}>
-          {isOffline ? <p>The server keeps the history for everybody, so it needs a connection. Your edits join it when you are back online.</p> : <Timeline versions={versions} isBoard={isBoard} onRestored={close} />}
+          {isOffline ? <p>The server keeps the history for everybody, so it needs a connection. Your edits join it when you are back online.</p> : <Timeline doc={doc} versions={versions} isBoard={isBoard} onRestored={close} />}
         </Dialog>
       )}
     </>
   );
 }
 
-function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; isBoard: boolean; onRestored: () => void }) {
+function Timeline({ doc, versions, isBoard, onRestored }: { doc: PageDoc; versions: PageVersions; isBoard: boolean; onRestored: () => void }) {
   /** The newest first, and the index of the one that is shown. */
   const [{ list, at }, setShown] = useState({ list: [] as Version[], at: 0 });
+  const [basis, setBasis] = useState<Basis>("earlier");
   const { run, isBusy, problem } = useAction();
   const refresh = async () => setShown({ list: (await versions.list()).toReversed(), at: 0 });
   const save = (name?: string) => versions.save(name).finally(refresh);
@@ -67,7 +68,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
           ))}
         </ol>
       </div>
-      {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <p className="blank">{isBusy ? "Loading…" : "No versions"}</p>}
+      {chosen ? <Past key={chosen.id} doc={doc} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} basis={basis} onBasis={setBasis} /> : <p className="blank">{isBusy ? "Loading…" : "No versions"}</p>}
       <div className="choices">
         {problem || <p className="hint">Everybody sees the same versions. A restore changes the page and its comments for all.</p>}
         <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => remove(chosen!))}>Delete</button>

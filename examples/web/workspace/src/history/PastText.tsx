@@ -1,30 +1,39 @@
 import { getSchema } from "@tiptap/core";
+import type { Node } from "@tiptap/pm/model";
 import { EditorState } from "@tiptap/pm/state";
 import { Decoration, DecorationSet, EditorView } from "@tiptap/pm/view";
+import type { RichTextField } from "crdt-wasm";
 import { type Difference, differencesOf, nodeOf, positionsOf } from "crdt-wasm/prosemirror-rich";
 import { authorsOf } from "crdt-wasm/versions";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 
 import { CONTENT } from "../editor/extensions";
 import { colorOf } from "../ui/Avatar";
-import type { View } from "./versions";
 
 const schema = getSchema(CONTENT);
 const LENSES = ["Changes", "Authors", "Plain"] as const;
 const tintOf = (author: string) => `${colorOf(author)}33`;
 
-export function readText(before: View, after: View) {
-  const { body } = after.root;
-  const doc = nodeOf(body, schema);
+export const textOf = (body: RichTextField) => nodeOf(body, schema);
+
+export function authoredIn(body: RichTextField) {
   const positionOf = positionsOf(body, schema);
-  const passages = authorsOf(body).flatMap(({ start, end, author }) => {
+  return authorsOf(body).flatMap(({ start, end, author }) => {
     const [from, to] = [positionOf(start), positionOf(end)];
     return author && from !== undefined && to !== undefined ? { from, to, author } : [];
   });
-  return { doc, passages, differences: differencesOf(nodeOf(before.root.body, schema), doc) };
 }
 
-export function PastText({ doc, passages, differences }: ReturnType<typeof readText>) {
+interface Props {
+  before: Node;
+  doc: Node;
+  passages: ReturnType<typeof authoredIn>;
+  /** What to say if the two texts are the same. */
+  unchanged: string;
+}
+
+export function PastText({ before, doc, passages, unchanged }: Props) {
+  const differences = useMemo(() => differencesOf(before, doc), [before, doc]);
   const [lens, setLens] = useState<(typeof LENSES)[number]>("Changes");
   const decorate = {
     Changes: () => differences.map(decorationOf),
@@ -38,7 +47,7 @@ export function PastText({ doc, passages, differences }: ReturnType<typeof readT
     return () => view.destroy();
   };
   const authors = [...new Set(passages.map(({ author }) => author))];
-  const legend = differences.length > 0 ? <><ins>added</ins><del>removed</del><mark>formatted</mark></> : "The text is as in the version before.";
+  const legend = differences.length > 0 ? <><ins>added</ins><del>removed</del><mark>formatted</mark></> : unchanged;
   return (
     <>
       <div className="lenses">

@@ -14,15 +14,12 @@ export function useVersions(doc: PageDoc): PageVersions {
   return useMemo(() => relayVersions(doc, { url: relay, token }), [doc, relay, token]);
 }
 
-/** Reads a version beside the one before it. The first one follows an empty page. */
-export async function compare<R>(versions: PageVersions, earlier: number | undefined, id: number, read: (before: View, after: View) => R): Promise<R> {
-  const before = earlier === undefined ? createDoc({ schema: pageSchema }) : await versions.view(earlier);
-  let after: View | undefined;
+/** Reads from a version. Without an id, it reads from the empty page that the first version follows. */
+export async function readVersion<R>(versions: PageVersions, id: number | undefined, read: (view: View) => R): Promise<R> {
+  const view = id === undefined ? createDoc({ schema: pageSchema }) : await versions.view(id);
   try {
-    after = await versions.view(id);
-    return read(before, after);
+    return read(view);
   } finally {
-    before.dispose();
-    after?.dispose();
+    view.dispose();
   }
 }
