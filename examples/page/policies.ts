@@ -4,6 +4,8 @@ import { policies as texts, reads } from "./texts.ts";
 
 const CLASSES = ["PA/EL", "PA/EC", "PC/EL", "PC/EC"];
 const WITHIN_MS = 60_000;
+/** The price after it has risen, during the cut. */
+const PRICE = 12;
 
 export function policies(): void {
   for (const name of CLASSES) {
@@ -16,6 +18,8 @@ export function policies(): void {
       const [first, second] = await tryOut(name).catch((error: unknown) => [reads.failed(error), ""] as const);
       write(linked, first);
       write(cutOff, second);
+      const price = /price (\d+)/.exec(second)?.[1];
+      if (price && Number(price) !== PRICE) cutOff.append(" ", el("strong", { class: "stale" }, texts.stale(PRICE)));
     });
   }
 }

@@ -109,4 +109,5 @@ export const levels = {
 
 export const policies = {
   trying: "Trying …",
+  stale: (price: number) => `✗ Stale: the price is ${price}`,
 };

@@ -47,13 +47,14 @@ test("each level says what it saw, and no level claims what it can't know withou
   await until(() => look(page), ({ quorum: [saw] }) => Number.parseInt(saw, 10) === Number.parseInt(linked.quorum[0], 10) + 1);
 });
 
-test("each policy says what it answers when its server is cut off", async () => {
+test("each policy says what it answers when its server is cut off, and a stale answer is marked", async () => {
   const page = await stall.tab();
   await visit(page, "policies");
-  const [available, refused] = ["order stored here, price 10 (local)", "order refused, read refused"];
+  const [available, refused] = ["order stored here, price 10 (local) ✗ Stale: the price is 12", "order refused, read refused"];
   for (const [name, expected] of Object.entries({ "PA/EL": available, "PA/EC": available, "PC/EL": refused, "PC/EC": refused })) {
     await page.getByRole("button", { name }).click();
     await until(() => page.locator(`[data-class="${name}"] td`).last().textContent(), (said) => said === expected);
   }
+  assert.equal(await page.locator("#policies .stale").count(), 2);
   await picture(page, "policies", 1280);
 });
