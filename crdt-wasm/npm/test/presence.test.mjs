@@ -2,8 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import FakeTimers from "@sinonjs/fake-timers";
 import { connect, openPresence } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
+import { decodeValue } from "../dist/base/values.js";
+import { linksOf } from "../dist/document/link.js";
 import { make, sleep, until } from "./help.mjs";
 
 test("disposing of a document closes its presence: others see it at once, and no timer calls it again", async () => {
@@ -118,3 +121,65 @@ test("a document that was disposed of is not held by its presence", async () => 
     return gone === 1;
   }, "it was collected", 5_000);
 });
+
+/** The limits of a relay for one link, from `crdt-sync/src/relay/documents/presence.rs`. */
+const RELAY = { bytesPerMs: (16 << 10) / 1_000, burstBytes: 64 << 10, messageBytes: 64 };
+const FRAME_MS = 16;
+
+/** Makes a document on a stopped clock, and sorts the states that it sends into those that a relay passes on and those that it drops. */
+function behindRelay(context) {
+  const clock = FakeTimers.install({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
+  const doc = make();
+  context.after(() => {
+    doc.dispose();
+    clock.uninstall();
+  });
+
+  const passed = [];
+  const dropped = [];
+  let paidAt = 0;
+  context.mock.method(linksOf(doc.inside), "say", (bytes) => {
+    const [, , , state] = decodeValue(bytes);
+    const next = Math.max(paidAt, performance.now()) + (bytes.length + RELAY.messageBytes) / RELAY.bytesPerMs;
+    if (next - performance.now() > RELAY.burstBytes / RELAY.bytesPerMs) return void dropped.push(state);
+    paidAt = next;
+    passed.push(state);
+  });
+  return { clock, doc, passed, dropped };
+}
+
+for (const [count, bytes] of [[1, 0], [1, 1_000], [1, 4_000], [3, 4_000]]) {
+  test(`a relay drops nothing of a long drag, and gets the last state last: ${count} presences of ${bytes} bytes`, (context) => {
+    const { clock, doc, passed, dropped } = behindRelay(context);
+    const presences = Array.from({ length: count }, () => openPresence(doc));
+    const frames = 4_000;
+    for (let frame = 1; frame <= frames; frame++) {
+      clock.tick(FRAME_MS);
+      presences.forEach((presence, who) => presence.set({ who, frame, selected: "x".repeat(bytes) }));
+    }
+    clock.tick(1_000);
+
+    assert.equal(dropped.length, 0);
+    for (let who = 0; who < count; who++) {
+      const seen = passed.filter((state) => state?.who === who).map(({ frame }) => frame);
+      assert.equal(seen.at(-1), frames);
+      assert.ok(seen.length > (frames * FRAME_MS) / 1_000, "others follow the drag at least once a second");
+      if (bytes === 0) assert.equal(new Set(seen).size, frames, "a pointer alone skips no frame");
+    }
+  });
+}
+
+for (const [name, last] of [["a state", "waits"], ["hiding", undefined]]) {
+  test(`closing a presence is told at once and last, although ${name} waits for its turn`, (context) => {
+    const { clock, doc, passed } = behindRelay(context);
+    const presence = openPresence(doc);
+    for (let nth = 0; nth < 100; nth++) presence.set("x".repeat(4_000));
+    presence.set(last);
+
+    passed.length = 0;
+    presence.close();
+    assert.deepEqual(passed, [undefined]);
+    clock.tick(60_000);
+    assert.deepEqual(passed, [undefined]);
+  });
+}

@@ -1,7 +1,7 @@
 import type { Doc } from "./doc.js";
 import type { Field } from "../base/field.js";
 import { later, randomBytes, steady } from "../base/host.js";
-import { linksOf } from "./link.js";
+import { type Links, linksOf } from "./link.js";
 import { Listeners } from "../base/listeners.js";
 import { CrdtError } from "../base/errors.js";
 import { decodeValue, encodeValue, type Value } from "../base/values.js";
@@ -26,7 +26,8 @@ export interface Present<P> {
 /** Who else is connected, and the state that they show. */
 export interface Presence<P extends Value> extends Pick<Field<readonly Present<P>[]>, "snapshot" | "subscribe"> {
   /**
-   * Shows this state to others; `undefined` hides it. The limit is 4 KiB.
+   * Shows this state to others; `undefined` hides it. The limit is 4 KiB. Call it as often as you like: others may skip some states, and
+   * get the newest one last.
    * @throws `TOO_LARGE` above the limit, `DISPOSED` after `close`, and `BAD_VALUE` or `OUT_OF_RANGE` if the state is not a
    * {@link Value}.
    */
@@ -40,6 +41,20 @@ const TIMEOUT_MS = 30_000;
 /** How long a page in the background may be silent: it misses one beat of two. */
 const BACKGROUND_MS = 150_000;
 const SHOWN = ["visibilitychange", "pageshow"];
+
+/**
+ * A relay drops what a link sends above 16 KiB a second, after a burst of 64 KiB. New states stay below both, which leaves room for
+ * beats, answers, and messages that the network has bunched.
+ */
+const BYTES_PER_SECOND = 14 << 10;
+const BURST_BYTES = 16 << 10;
+/** What a message costs at a relay beside its state: the rest of its bytes, and a fixed charge. */
+const MESSAGE_BYTES = 144;
+
+const durationMs = (bytes: number) => (1_000 * bytes) / BYTES_PER_SECOND;
+
+/** When the rate will have paid for the states sent so far. All presences of a document share its links, and so this time. */
+const paidAt = new WeakMap<Links, number>();
 
 interface Other<P> {
   readonly sequence: number;
@@ -69,6 +84,10 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
   let all: readonly Present<P>[] = Object.freeze([]);
   let cancel = () => {};
   let closed = false;
+  /** The size of the newest state, in bytes. */
+  let stateBytes = 0;
+  /** Set while a new state waits for its turn. */
+  let cancelWaiting: (() => void) | undefined;
 
   type Listen = (type: string, f: () => void, capture: boolean) => void;
   const page = globalThis as {
@@ -91,6 +110,19 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     const shown = state === undefined ? [] : [state, hidden() ? BACKGROUND_MS : 0, isAnswer];
     paused = except;
     links.machine.quietly(() => links.say(encodeValue([run, (sequence += 2), doc.replicaId, ...shown]), except));
+  };
+
+  const sayNewest = () => {
+    cancelWaiting = undefined;
+    paidAt.set(links, Math.max(paidAt.get(links) ?? 0, steady()) + durationMs(stateBytes + MESSAGE_BYTES));
+    say();
+  };
+
+  const sayInTurn = () => {
+    if (cancelWaiting) return;
+    const waitMs = (paidAt.get(links) ?? 0) - durationMs(BURST_BYTES) - steady();
+    if (waitMs > 0) cancelWaiting = later(sayNewest, Math.ceil(waitMs));
+    else sayNewest();
   };
 
   const hear = (from: string, bytes: Uint8Array) => {
@@ -144,8 +176,11 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
   // Nor shall others wait for the time to run out where a third one passes it on.
   const leave = () => {
     const before = state;
-    state = undefined;
-    if (before !== undefined) say();
+    // If hiding still waits for its turn, others see an earlier state.
+    const isShown = before !== undefined || cancelWaiting !== undefined;
+    cancelWaiting?.();
+    state = cancelWaiting = undefined;
+    if (isShown) say();
     state = before;
   };
   // First of all, before the links go.
@@ -182,7 +217,8 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
       if (length > BYTES_MAX) throw new CrdtError("TOO_LARGE", `${length} bytes of presence; the limit is ${BYTES_MAX}`);
       const left = next === undefined && state !== undefined;
       state = next;
-      if (left || next !== undefined) say();
+      stateBytes = length;
+      if (left || next !== undefined) sayInTurn();
     },
     close,
   };
