@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDoc, t } from "crdt-wasm";
-import { meet } from "./help.mjs";
+import { connect, createDoc, t } from "crdt-wasm";
+import { portPair } from "crdt-wasm/testing";
+import { meet, sleep, until } from "./help.mjs";
 
 const schema = { tags: t.orSet(), notes: t.lwwMap(), todo: t.list(t.lwwRegister()), n: t.pnCounter() };
 const make = () => createDoc({ schema, documentId: "a batch" });
@@ -45,4 +46,80 @@ test("an edit of a listener stays in the snapshot, though an older write of that
   });
   b.merge(first);
   assert.deepEqual(b.snapshot(), { tags: [], notes: { key: "local" }, todo: [], n: 1 });
+});
+
+/** Links two documents. `together` makes each edit of the writer in a frame of its own, and hands the reader all frames in one turn. */
+async function linked(context, fields) {
+  const [reader, writer] = [0, 1].map(() => createDoc({ schema: fields, documentId: "a batch" }));
+  context.after(() => [reader, writer].forEach((doc) => doc.dispose()));
+  const [left, right] = portPair();
+  let held;
+  const open = (receive) => left.open((frame) => (held ? held.push(() => receive(frame)) : receive(frame)));
+  const links = [connect(reader, { ordered: true, send: left.send, open }), connect(writer, right)];
+  await until(() => links.every(({ status }) => status.snapshot().state === "synced"));
+
+  async function together(...edits) {
+    held = [];
+    for (const edit of edits) {
+      edit();
+      writer.inside.writes.flush();
+    }
+    // The ports deliver with timers that were set before this one.
+    await sleep(0);
+    assert.ok(held.length >= edits.length, "each edit has a frame");
+    const frames = held;
+    held = undefined;
+    for (const deliver of frames) deliver();
+    await until(() => JSON.stringify(reader.snapshot()) === JSON.stringify(writer.snapshot()));
+  }
+  return { reader, writer, together };
+}
+
+test("an item that is removed and restored by frames that arrive together keeps its JSON and its keys for listeners", async (context) => {
+  const shape = t.struct({ props: t.wholeJson(), votes: t.map(t.ewFlag()) });
+  const { reader, writer, together } = await linked(context, { shapes: t.wholeList(shape) });
+  const { shapes } = writer.root;
+  const known = new Map();
+  reader.onChange(({ changes }) => {
+    for (const { kind, path, added, removed } of changes) {
+      if (kind === "list") for (const id of removed) known.delete(id);
+      if (kind === "map") known.set(path[1], { ...known.get(path[1]), [path[2]]: added });
+    }
+  });
+  await together(() => shapes.push({ props: { color: "red" }, votes: { ada: true } }));
+  const { id } = shapes.at(0);
+  const whole = { props: ["color"], votes: ["ada"] };
+  assert.deepEqual(known.get(id), whole);
+
+  const history = writer.undo();
+  await together(() => shapes.remove(id), () => history.undo());
+  assert.deepEqual(known.get(id), whole);
+});
+
+test("frames that arrive together are one batch, whose list steps and splices apply in order", async (context) => {
+  const { reader, writer, together } = await linked(context, { todo: t.list(t.lwwRegister()), note: t.text() });
+  const { todo, note } = writer.root;
+  const ids = [];
+  const splices = [];
+  let batches = 0;
+  reader.root.note.onSplice((each) => splices.push(each));
+  reader.onChange(({ changes }) => {
+    batches++;
+    for (const { action, index, id } of changes.flatMap(({ steps }) => steps ?? [])) {
+      if (action === "insert") ids.splice(index, 0, id);
+      else assert.deepEqual(ids.splice(index, 1), [id]);
+    }
+  });
+
+  await together(
+    () => todo.assign(["a", "b", "c"]),
+    () => note.insert(0, "milk"),
+    () => todo.move(2, 0),
+    () => todo.remove(todo.at(1).id),
+    () => note.insert(0, "Buy "),
+    () => todo.insert(0, "d"),
+  );
+  assert.equal(batches, 1);
+  assert.deepEqual(ids, [0, 1, 2].map((index) => todo.at(index).id));
+  assert.deepEqual(splices, [[{ insert: "Buy milk" }]]);
 });

@@ -88,7 +88,10 @@ test("frames that arrive in one turn are told at once together, and before what 
   // Each edit is sent at once.
   a.onDelta(() => {});
   const heard = [];
-  b.onChange(({ local, origin }) => heard.push(local ? "local" : origin));
+  b.onChange(({ local, origin, changes }) => {
+    const from = origin === link ? "the link" : origin;
+    heard.push({ from: local ? "here" : from, by: changes.reduce((sum, { by }) => sum + by, 0) });
+  });
   const calls = { link_receive: 0, poll: 0 };
   const originals = Object.keys(calls).map((name) => [name, seam[name]]);
   for (const [name, call] of originals) {
@@ -111,10 +114,10 @@ test("frames that arrive in one turn are told at once together, and before what 
       if (round === 0) {
         await null;
         assert.equal(calls.poll, 1, `one for ${held.length} frames`);
-        assert.deepEqual(new Set(heard.splice(0)), new Set([link]));
+        assert.deepEqual(heard.splice(0), [{ from: "the link", by: edits }]);
       } else {
         b.root.stock.increment();
-        assert.deepEqual(heard, [link, link, link, "local"]);
+        assert.deepEqual(heard, [{ from: "the link", by: edits }, { from: "here", by: 1 }]);
       }
     }
   } finally {

@@ -194,6 +194,7 @@ export class DocRuntime implements Outputs {
   }
 
   polled(): void {
+    this.core.takeArrived();
     this.deferred.run();
     this.deltas.sendOwed();
     this.calls.asks.deliver();

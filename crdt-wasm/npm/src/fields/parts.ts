@@ -41,6 +41,9 @@ export interface OverwrittenPart {
 
 export type ReportPart = RawChange | FillPart | OverwrittenPart;
 
+/** What makes one batch: the report of an edit, or those of several merges in order. */
+export type Reports = readonly (readonly ReportPart[])[];
+
 /** Some parts, and where they belong: before the single change at `position`, and among those there by section and by turn. */
 export interface Placed {
   readonly parts: readonly ReportPart[];

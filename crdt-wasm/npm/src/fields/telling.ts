@@ -20,7 +20,7 @@ import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
 import { TreeField } from "./movable/field.js";
-import { type FillPart, type LazyChanges, type OverwrittenPart, type ReportPart, Section } from "./parts.js";
+import { type FillPart, type LazyChanges, type OverwrittenPart, type Reports, Section } from "./parts.js";
 import type { RawStep } from "./plain/read.js";
 import { type Contents, contentsOf, type NewKey } from "./rows/contents.js";
 import type { Fill } from "./rows/fill.js";
@@ -138,15 +138,18 @@ export class Telling {
   }
 
   /**
-   * Returns the changes for a report: first those of ordinary fields, then those of JSON, then the keys of maps. @param
-   * isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge.
+   * Returns the changes of a batch: first those of ordinary fields, then those of JSON, then the keys of maps.
+   * @param isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge.
    */
-  tell(parts: readonly ReportPart[], isStepwise: boolean): Changes {
+  tell(reports: Reports, isStepwise: boolean): Changes {
     const collector = new ChangeCollector(isStepwise);
-    for (const part of parts) {
-      if ("handle" in part) this.#tellChange(part, collector);
-      else if ("fill" in part) this.#tellFill(part, collector);
-      else this.#tellOverwritten(part, collector, parts.length > 1);
+    for (const parts of reports) {
+      for (const part of parts) {
+        if ("handle" in part) this.#tellChange(part, collector);
+        else if ("fill" in part) this.#tellFill(part, collector);
+        else this.#tellOverwritten(part, collector, parts.length > 1);
+      }
+      collector.endMerge();
     }
 
     const told = collector.end();
@@ -453,7 +456,6 @@ class ChangeCollector {
 
   /** Returns all changes but those of JSON and of maps. */
   end(): Changes {
-    this.endMerge();
     for (const change of this.#newRichTexts) this.changes.push(change);
     for (const { change, items } of this.#groups.values()) {
       for (const [item, was, is] of items.values()) {
