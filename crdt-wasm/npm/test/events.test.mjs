@@ -94,3 +94,29 @@ test("an edit tells a rich text in the order of its writes, unless it has begun 
   for (const word of ["a", "b"]) doc.edit(() => (doc.root.body.insert(0, word), doc.root.title.set(word)));
   assert.deepEqual(heard, [["title", "body"], ["body", "title"]]);
 });
+
+test("the new keys of a map come in one change, whether or not the program holds an object for that map", () => {
+  const schema = { cards: t.wholeList(t.struct({ votes: t.map(t.lwwRegister()) })) };
+  const writes = {
+    "one by one": (card) => ["b", "c"].forEach((key) => card().votes.get(key).set(1)),
+    "at once": (card) => card().votes.assign({ a: 1, z: 1, b: 1, c: 1 }),
+  };
+  for (const isHeld of [false, true]) {
+    for (const [how, write] of Object.entries(writes)) {
+      const docs = [0, 1].map(() => createDoc({ schema, documentId: "d" }));
+      const [writer, reader] = docs;
+      const heard = docs.map((doc) => {
+        const added = [];
+        doc.onChange(({ changes }) => added.push(...changes.filter(({ kind }) => kind === "map").map((change) => change.added.toSorted())));
+        return added;
+      });
+
+      writer.root.cards.push({ votes: { a: 1, z: 1 } });
+      reader.merge(writer.encode());
+      if (isHeld) for (const doc of docs) doc.root.cards.at(0).votes.subscribe(() => {});
+      writer.edit(() => write(() => writer.root.cards.at(0)));
+      reader.merge(writer.encode());
+      for (const added of heard) assert.deepEqual(added, [["a", "z"], ["b", "c"]], `${how}, held: ${isHeld}`);
+    }
+  }
+});

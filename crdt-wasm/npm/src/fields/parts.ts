@@ -59,12 +59,6 @@ export interface ReportedFill {
   readonly fill: Fill;
 }
 
-/**
- * The kind of listener that a document has: none, one that can take changes from rows, or one that needs single
- * changes.
- */
-export type Listener = "none" | "lazy" | "eager";
-
 /** Above this many rows, a container without entry objects drops its cache in place of noting each new row. */
 const NOTED_MAX = 256;
 
@@ -76,10 +70,13 @@ export function readFills(from: Reader): ReportedFill[] {
   return fills;
 }
 
-/** Returns the parts of some fills. The wasm makes single changes of those that somebody needs. */
-export function placeFills(core: Core, fills: readonly ReportedFill[], listener: Listener): Placed[] {
+/**
+ * Returns the parts of some fills. The wasm makes single changes of those that a field needs, or with `expandsAll` of
+ * all.
+ */
+export function placeFills(core: Core, fills: readonly ReportedFill[], expandsAll: boolean): Placed[] {
   return fills.flatMap(({ turn, positions, fill }) => {
-    const sections = needsSingleChanges(core, fill, listener) ? expandFill(core, fill) : lazyParts(fill);
+    const sections = expandsAll || needsSingleChanges(core, fill) ? expandFill(core, fill) : lazyParts(fill);
     return sections.map((parts, section) => ({ parts, position: positions[section] as number, section, turn }));
   });
 }
@@ -97,11 +94,10 @@ function expandFill(core: Core, fill: Fill): ReportPart[][] {
 }
 
 /**
- * Returns true if a fill must be expanded into single changes. That is so if the listener needs them, or if a field
- * object exists for one of the new places, as it follows only single changes.
+ * Returns true if a fill must be expanded into single changes. That is so if a field object exists for one of the new
+ * places, as it follows only single changes.
  */
-function needsSingleChanges(core: Core, fill: Fill, listener: Listener): boolean {
-  if (listener === "eager") return true;
+function needsSingleChanges(core: Core, fill: Fill): boolean {
   // A field of JSON follows the rows itself.
   if (fill.isInJson) return false;
 
@@ -109,11 +105,7 @@ function needsSingleChanges(core: Core, fill: Fill, listener: Listener): boolean
   // Such a fill is the content of one item, so `at` is that item, if it has a field object.
   if (fill.isContent) return at !== undefined;
   // `Entries` is the field of a list, tree or map. `below` returns the field object of a row, if one exists.
-  if (at instanceof Entries) return at.knowsEntries && fill.names.some((name) => at.below(name));
-
-  // A map that gets here has no field object. Single writes into such a map give listeners one change for each key. An
-  // unexpanded fill would give one change for all its keys, so it is expanded if it has several.
-  return listener === "lazy" && !fill.hasIds && fill.count > 1;
+  return at instanceof Entries && at.knowsEntries && fill.names.some((name) => at.below(name));
 }
 
 /** Returns the field of a fill's container, if there is one. In JSON, it also returns the steps that lead on from that. */

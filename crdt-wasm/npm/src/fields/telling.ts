@@ -14,6 +14,7 @@ import type { Base } from "./base.js";
 import type { Change } from "./change.js";
 import type { Observed, RawChange } from "./changes.js";
 import type { Core } from "./core.js";
+import { Entries } from "./entries.js";
 import { JsonRoot } from "./json/field.js";
 import { changesOfNew, JsonMirror } from "./json/mirror.js";
 import { ListField } from "./list.js";
@@ -44,6 +45,12 @@ interface Group {
   };
   /** Each element or item that was touched, and whether it was present before the batch and is present after it. */
   readonly items: Map<string, readonly [item: Value, was: boolean, is: boolean]>;
+}
+
+/** The keys of one map under which something was written, with whether they are known to be new. */
+interface WrittenKeys {
+  readonly map: AnyMap;
+  readonly keys: Map<Key, boolean>;
 }
 
 /** The location of a change: a field, and within it at most one of an element, an entry, an item or a path in JSON. */
@@ -154,9 +161,9 @@ export class Telling {
 
     const told = collector.end();
     if (this.isBehind && this.#core.isTold) this.#tellJson(told);
-    for (const [map, keys] of collector.maps) {
-      if (typeof map === "function") told.push(map);
-      else if (keys.size > 0) this.#compareKeys(map, keys, told);
+    for (const each of collector.maps) {
+      if (typeof each === "function") told.push(each);
+      else if (each.keys.size > 0) this.#compareKeys(each, told);
     }
 
     for (const [fill, { at, contents }] of collector.fills) {
@@ -241,10 +248,8 @@ export class Telling {
     else collector.changes.push(() => contents().changes);
 
     // The maps inside the rows have new keys. One that holds only JSON is told with the section `Written`.
-    if (hasMap(fill.isContent ? at.type : at.type.item)) {
-      const keys = () => contents().keys.filter(({ isOnlyJson }) => isOnlyJson === isJsonSection);
-      collector.maps.set(() => keys().map(changeOfNewKey), new Map());
-    }
+    if (hasMap(fill.isContent ? at.type : at.type.item))
+      collector.maps.push(() => changesOfNewMaps(contents().keys, isJsonSection));
   }
 
   /**
@@ -266,7 +271,8 @@ export class Telling {
       let at = this.#core.nodes.get(handle);
       for (const { value } of steps) {
         if (at instanceof GrowMap) collector.keysOf(at);
-        at = at?.below(value);
+        if (at instanceof StructField) at = at.byKey(value as string);
+        else at = at instanceof Entries && hasMap(at.item) ? at.child(value as Key) : undefined;
       }
     }
   }
@@ -309,7 +315,7 @@ export class Telling {
    * Appends a change for the written keys of a map that have appeared or vanished, and updates its known keys. In
    * `keys`, true marks a key that is certainly present, which saves a lookup.
    */
-  #compareKeys(map: AnyMap, keys: ReadonlyMap<Key, boolean>, told: Changes): void {
+  #compareKeys({ map, keys }: WrittenKeys, told: Changes): void {
     const id = idOf(map);
     if (!this.#knownKeys.has(id)) this.#readRows();
     const known = this.#knownKeys.get(id) ?? new Set();
@@ -333,11 +339,13 @@ export class Telling {
 /** Gathers the changes of one batch while its report is read, and combines those of the same container. */
 class ChangeCollector {
   readonly changes: Changes = [];
-  /** The keys of each map under which something was written, with whether they are known to be new. Or the changes of new maps. */
-  readonly maps = new Map<AnyMap | LazyChanges, Map<Key, boolean>>();
+  /** The written keys of each map, or the changes of new maps, in the order in which they are told. */
+  readonly maps: (WrittenKeys | LazyChanges)[] = [];
   /** The container of each fill, and a function that decodes its rows once. */
   readonly fills = new Map<Fill, { readonly at: Base<unknown>; readonly contents: () => Contents }>();
 
+  /** The written keys by the handle or the id of their map. The garbage collector decides how many objects stand for it. */
+  readonly #keys = new Map<number | string, Map<Key, boolean>>();
   /** Several records may change one element or item. Only how it was at first and how it is at last count. */
   readonly #groups = new Map<string, Group>();
   /** The group that was used last. Consecutive changes mostly share it, which saves making the id of its container. */
@@ -362,17 +370,17 @@ class ChangeCollector {
   ): Base<unknown> {
     const last = this.#lastItems[depth];
     if (last?.up === container && last.name === id) return last;
-
-    // The keys of a map are told together only where one object stands for it.
-    const item = container.entry(id) as Base<unknown>;
-    if (!hasMap(item.type)) this.#lastItems[depth] = item;
-    return item;
+    return (this.#lastItems[depth] = container.entry(id) as Base<unknown>);
   }
 
   /** Returns the written keys of a map. The first call for a map fixes its position among the changes of maps. */
   keysOf(map: AnyMap): Map<Key, boolean> {
-    let keys = this.maps.get(map);
-    if (!keys) this.maps.set(map, (keys = new Map()));
+    const id = map.handle ?? idOf(map);
+    let keys = this.#keys.get(id);
+    if (!keys) {
+      this.#keys.set(id, (keys = new Map()));
+      this.maps.push({ map, keys });
+    }
     return keys;
   }
 
@@ -476,9 +484,18 @@ function isEmptyGroup(change: Change): boolean {
   );
 }
 
-/** Returns the change that adds a key to a map inside the rows of a fill. */
-function changeOfNewKey({ map, key }: NewKey): Change {
-  return { path: [...map], kind: "map", added: [key], removed: [] };
+/**
+ * Returns one change for each map inside the rows of a fill, with the keys that hold nothing but JSON last.
+ * `areOnlyJson` selects the maps that have only such keys, or else the others.
+ */
+function changesOfNewMaps(keys: readonly NewKey[], areOnlyJson: boolean): Change[] {
+  const inOrder = keys.toSorted((one, other) => Number(one.isOnlyJson) - Number(other.isOnlyJson));
+  const changes: Change[] = [];
+  for (const [path, own] of Map.groupBy(inOrder, ({ map }) => map)) {
+    if (own[0]?.isOnlyJson === areOnlyJson)
+      changes.push({ path: [...path], kind: "map", added: own.map(({ key }) => key), removed: [] });
+  }
+  return changes;
 }
 
 /**

@@ -154,17 +154,7 @@ class Person {
   }
 }
 
-/**
- * Stands in for `WeakRef`, and never lets go. The keys of a map come in one change only while one object stands for that map, so the
- * garbage collector would decide how two plays group them.
- */
-class StrongRef {
-  constructor(target) {
-    this.deref = () => target;
-  }
-}
-
-/** Returns all that the two people have heard and read, and all bytes. It takes over the clocks, the chance and the weak references of the process. */
+/** Returns all that the two people have heard and read, and all bytes. It takes over the clocks and the chance of the process. */
 export async function play(seed) {
   const dice = new Dice().reset(seed);
   const hidden = new Dice().reset(seed + 1);
@@ -173,7 +163,6 @@ export async function play(seed) {
   Math.random = () => 0.25;
   Date.now = () => 1.8e12 + clock;
   performance.now = () => clock;
-  globalThis.WeakRef = StrongRef;
 
   const fields = { one: shapeOf(dice, dice.below(4), true), two: shapeOf(dice, dice.between(1, 3), true) };
   const shape = { kind: "struct", options: {}, fields };

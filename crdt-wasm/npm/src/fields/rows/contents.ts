@@ -17,6 +17,7 @@ import { END } from "./tags.js";
 
 /** A key of a map that is new itself. */
 export interface NewKey {
+  /** All keys of one map share this array. */
   readonly map: Path;
   readonly key: Key;
   /** Such a key is told after the others. */
