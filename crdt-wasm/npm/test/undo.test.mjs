@@ -126,6 +126,61 @@ test("listeners hear what can be done, and misuse gets an error", () => {
   assert.throws(() => history.undo(), { code: "DISPOSED" });
 });
 
+test("clear forgets both stacks, tells the listeners, and recording goes on", () => {
+  const doc = make();
+  const { stock } = doc.root;
+  const history = doc.undo({ captureMs: 0 });
+  for (const amount of [1, 2]) stock.increment(amount);
+  history.undo();
+  const told = [];
+  history.subscribe(() => told.push(history.snapshot()));
+  history.clear();
+  assert.deepEqual([told, history.undo(), history.redo()], [[{ canUndo: false, canRedo: false }], false, false]);
+
+  stock.increment(4);
+  assert.deepEqual([history.undo(), stock.value, history.canUndo], [true, 1, false]);
+  assert.throws(() => doc.edit(() => history.clear()), { code: "ASYNC_EDIT" });
+  history.dispose();
+  assert.throws(() => history.clear(), { code: "DISPOSED" });
+});
+
+test("a snapshot is the same object until canUndo or canRedo changes", () => {
+  const doc = make();
+  const history = doc.undo({ captureMs: 0 });
+  const { snapshot } = history;
+  const increment = () => doc.root.stock.increment();
+  const undo = () => history.undo();
+  const [one, two, between, back] = [increment, increment, undo, undo].map((act) => (act(), snapshot()));
+  assert.equal(one, two);
+  assert.deepEqual([one, between, back], [{ canUndo: true, canRedo: false }, { canUndo: true, canRedo: true }, { canUndo: false, canRedo: true }]);
+});
+
+test("a history records all origins but those that it excepts", () => {
+  for (const isLimited of [false, true]) {
+    const doc = make();
+    const { stock } = doc.root;
+    const history = doc.undo({ captureMs: Infinity, exceptOrigins: ["robot"], fields: isLimited ? [stock] : undefined });
+    stock.increment(1);
+    doc.edit(() => stock.increment(10), { origin: "robot" });
+    doc.edit(() => stock.increment(100), { origin: "me" });
+    assert.deepEqual([history.undo(), stock.value], [true, 10]);
+  }
+});
+
+test("listeners can tell an undo from a redo, also if another listener has called it", () => {
+  const doc = make();
+  const { stock, title } = doc.root;
+  const [other, history] = [doc.undo({ fields: [title] }), doc.undo({ fields: [stock] })];
+  const told = [];
+  stock.subscribe(() => told.push([history.direction, other.direction]));
+  stock.increment();
+  history.undo();
+  title.subscribe(() => history.redo());
+  title.set("now");
+  assert.deepEqual(told, [[undefined, undefined], ["undo", undefined], ["redo", undefined]]);
+  assert.equal(history.direction, undefined);
+});
+
 test("an undo is stored", async () => {
   const options = { schema, documentId: "undo", store: memoryStore() };
   const doc = await openDoc(options);

@@ -152,7 +152,7 @@ export class Versions<S extends Schema> {
     });
     await this.#archive.erase(place, force);
     await inside.writes.stored();
-    core.step(() => core.histories.forEach((history) => history.clear()));
+    core.step(() => core.histories.forEach((history) => history.forget()));
     ok(seam.forget_log(core.doc));
     core.machine.wake();
     await inside.writes.stored();
