@@ -15,7 +15,8 @@ const said = (page) => page.locator("#seats-said").innerText();
 const left = (page) => figure(page, "Seats left");
 
 test("the last seat is sold once, though two tabs try while they are apart", async () => {
-  const [one, two] = [await stall.tab(), await stall.tab()];
+  // Tabs of one browser are never quite apart: shortly after one has gone offline, the other reads their common store again.
+  const [one, two] = [await stall.tab(), await stall.tab(await stall.launch())];
   await press(one, "Add a seat");
   await until(() => left(two), (count) => count === "1");
   await flip(one);
