@@ -156,6 +156,16 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   assert.equal(await drawn(client(heir, "kept")), 2);
 });
 
+/** The documents of a relay. The command fails until the relay has made its store. */
+function listed(relay) {
+  try {
+    return relay.command("documents", "list");
+  } catch (error) {
+    assert.match(error.stderr, /there is no store/);
+    return "";
+  }
+}
+
 test("without voters, a relay copies other documents unless it is told not to", async () => {
   const all = await Promise.all([1, 2, 3].map(() => operated()));
   const [hub, edge, spare] = all;
@@ -167,9 +177,9 @@ test("without voters, a relay copies other documents unless it is told not to", 
   await Promise.all([hub.start(), edge.start()]);
   await synced(client(edge, "other"));
   await sleep(200);
-  assert.doesNotMatch(edge.command("documents", "list"), /closed/);
+  assert.doesNotMatch(listed(edge), /closed/);
   await spare.start();
-  await until(() => spare.command("documents", "list").includes("closed") || sleep(100));
+  await until(() => listed(spare).includes("closed") || sleep(100));
 });
 
 test("nobody gets a number twice while voters are killed, rebooted and replaced", { skip: Boolean(process.env.SHORT) }, async (context) => {
