@@ -123,6 +123,7 @@
 
 pub mod check;
 pub mod color;
+mod edit_wins;
 mod enrol;
 mod erased;
 pub mod execution;
@@ -148,6 +149,8 @@ mod bite;
 pub use check::{
     Counterexample, Plan, Report, check_short_histories, check_subject, replay_subject, search, search_reporting,
 };
+#[doc(hidden)]
+pub use edit_wins::EditWinsList;
 pub use fuzz::fuzz_subject;
 pub use history::{History, Step};
 pub use law::{Broken, Law};

@@ -46,7 +46,7 @@
 //!
 //! | you need | use |
 //! |---|---|
-//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
+//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`List`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
@@ -252,7 +252,7 @@ pub use types::{
     WholeJson,
     counter::{Counter, GCounter, PnCounter},
     flag::EwFlag,
-    list::WholeList,
+    list::{List, WholeList},
     map::{ExpiringMap, OrMap, WholeMap},
     record::Document,
     register::{LwwRegister, MvRegister},
@@ -289,7 +289,7 @@ pub use {
     state::store::{DotStore, Place, Removable},
     types::counter::BoundedCounter,
     types::flag::DwFlag,
-    types::list::{Items, List},
+    types::list::Items,
     types::map::{GMap, LwwMap, SlotMap},
     types::record::{DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node},
     types::register::{Resolver, Siblings},

@@ -130,7 +130,7 @@ impl Migration {
     }
 
     /// Returns what to merge into a state, as [`Migrator::run`] does. All data outside the new fields counts as old, and an
-    /// edited item of a replaced [`List`](crate::List) stays with its edited fields, as this call could not report their removal. To
+    /// edited item of a [`List`](crate::List) that `90405b14` has migrated stays with its edited fields, as this call could not report their removal. To
     /// remove such items, use [`Migrator::reading`].
     ///
     /// # Errors

@@ -3,13 +3,13 @@
 //! ```
 //! use crdt_core::plain::{self, PlainError};
 //! use crdt_core::values::Fields;
-//! use crdt_core::{Causal, EwFlag, Merge, ReplicaId, Text, Timestamp, Value, WholeList, Writer};
+//! use crdt_core::{Causal, EwFlag, Merge, ReplicaId, Text, Timestamp, Value, List, Writer};
 //!
 //! crdt_core::fields! { pub struct Bill { name: Text, paid: EwFlag } }
 //! let bills = |names: [&str; 3]| Value::List(names.map(|name| Fields::new([("name", name.into())]).unwrap().into()).into());
 //!
 //! let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
-//! let (mut a, now) = (Causal::<WholeList<Bill>>::new(), Timestamp::new(1, 0));
+//! let (mut a, now) = (Causal::<List<Bill>>::new(), Timestamp::new(1, 0));
 //! let _ = a.try_edit(&mut alice, |list| plain::assign(list, now, bills(["gas", "rent", "water"])))?;
 //! let (paid, ()) = a.clone().edit(&mut bob, |list| list.at(1).paid().enable());
 //!

@@ -41,7 +41,7 @@
 //! | multi-value register | [`MvRegister`] | `MVReg` |
 //! | observed-remove map | [`OrMap`] | `Map` |
 //!
-//! Import any other [type](crate::types) by name, as in `use crdt_core::{Text, WholeList, textbook::*}`. A name that your module
+//! Import any other [type](crate::types) by name, as in `use crdt_core::{Text, List, textbook::*}`. A name that your module
 //! declares or imports by name hides the one from here.
 
 #[cfg(feature = "serde")]

@@ -22,8 +22,7 @@
 //! | [`ExpiringMap`](crate::ExpiringMap) | any type with "yes" here, under keys with deadlines | the later deadline wins; removing a key wins over touching it, and loses to refreshing it | no |
 //! | [`Text`](crate::Text) | text | what each replica typed stays together; a removal takes only what it has seen | yes |
 //! | [`RichText`](crate::RichText) | text with marks, blocks, embeds and tables | as in a `Text`; one value wins for each key of a mark or attribute | yes |
-//! | [`WholeList`](crate::WholeList) | any type with "yes" here, in order | what each replica inserted stays together; removing an item wins over editing it | yes |
-//! | [`List`](crate::List) | the same | the same, but an edit brings back a removed item, with that edit alone | yes |
+//! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; removing an item wins over editing it | yes |
 //! | [`Tree`](crate::Tree) | any type with "yes" here, in nodes that can be moved | each node is in one place, and there is no cycle; removing a node wins over editing it | yes |
 //! | [`WholeJson`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
 //! | [`Json`] | the same | the same, but two new objects or arrays at one place merge | yes |

@@ -12,8 +12,8 @@
 
 #[doc(no_inline)]
 pub use crdt_core::{
-    Counter, Crdt, Custom, Document, EwFlag, LwwRegister, MvRegister, OrSet, ReplicaId, RichText, Text, Timestamp,
-    Tree, Value, WholeJson, WholeList, WholeMap, clocks::Dot, types::tree::Parent, values::Float,
+    Counter, Crdt, Custom, Document, EwFlag, List, LwwRegister, MvRegister, OrSet, ReplicaId, RichText, Text,
+    Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, clocks::Dot, types::tree::Parent, values::Float,
 };
 
 #[doc(no_inline)]

@@ -47,8 +47,8 @@
 
 #[doc(no_inline)]
 pub use crdt_core::{
-    Counter, EwFlag, ExpiringMap, GCounter, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Timestamp,
-    WholeList, WholeMap, fields,
+    Counter, EwFlag, ExpiringMap, GCounter, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, ReplicaId,
+    Timestamp, WholeList, WholeMap, fields,
 };
 
 #[doc(no_inline)]

@@ -55,7 +55,7 @@ impl In<'_> {
         let [code, keys, is_red] = convert::array(self.raw(3)?)?;
 
         // Codes from 128 on name the types that have no `Kind` of their own, in this order.
-        let others = [Type::WholeList, Type::WholeMap, Type::Json, Type::WholeJson];
+        let others = [Type::WholeMap, Type::Json, Type::WholeJson];
         let known = Kind::KNOWN.iter().find(|kind| **kind as u8 == code).map(|kind| Type::Of(*kind));
         let of = known
             .or(others.get(usize::from(code ^ 0x80)).copied())

@@ -21,13 +21,13 @@ const UNNUMBERED: u32 = u32::MAX;
 /// How deep containers may lie in each other.
 const DEPTH_MAX: usize = 32;
 
-/// Added to the kind of a list or map whose items are whole.
+/// Added to the kind of a map whose items are whole.
 const WHOLE: u32 = 0x100;
 
-/// Decodes the number by which JavaScript names a kind. Returns the kind, and whether it is a list or map of whole
+/// Decodes the number by which JavaScript names a kind. Returns the kind, and whether it is a map of whole
 /// items.
 pub(crate) fn kind_of(number: u32) -> Result<(Kind, bool), Code> {
-    let is_whole = [Kind::List, Kind::OrMap].into_iter().any(|known| known as u32 + WHOLE == number);
+    let is_whole = number == Kind::OrMap as u32 + WHOLE;
     let code = if is_whole { number - WHOLE } else { number };
     let kind = Kind::KNOWN.iter().copied().find(|known| *known as u32 == code).ok_or(Code::Schema)?;
     Ok((kind, is_whole))
@@ -74,7 +74,7 @@ pub(crate) struct Handle {
     pub(crate) parent: u32,
     pub(crate) name: Name,
     pub(crate) kind: Kind,
-    /// Whether it is a list or map of whole items, and whether it is an item of one.
+    /// Whether it is a map of whole items, and whether it is an item of one.
     pub(crate) is_whole: bool,
     pub(crate) in_whole: bool,
     depth: usize,
@@ -169,7 +169,7 @@ impl Handles {
                 step => Name::Key(step.clone().into_value()),
             };
             let kind = shape.kind().ok_or(Code::Schema)?;
-            let is_whole = matches!(shape.of, Type::WholeList | Type::WholeMap);
+            let is_whole = shape.of == Type::WholeMap;
             way.push(way.last().unwrap_or(root).child(UNNUMBERED, name, kind, is_whole)?);
         }
         Ok(way)

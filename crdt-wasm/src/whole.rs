@@ -1,20 +1,11 @@
-//! Edits and reads lists and maps of *whole* items, where these differ from ordinary ones. A whole item is removed as a
+//! Edits and reads maps of *whole* items, where these differ from ordinary ones. A whole item is removed as a
 //! unit, with all edits inside it.
 
-use crdt_sync::crdt_core::{DocumentList, DocumentMap, Edit, Value};
+use crdt_sync::crdt_core::{DocumentMap, Edit, Value};
 
 use crate::code::Code;
 use crate::convert::Out;
-use crate::edit::{self, Op};
-
-/// Applies an operation to a list of whole items. Only an insertion differs from an ordinary list.
-pub(crate) fn edit_list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Result<(), Code> {
-    match *op {
-        Op::Arrange { from: None, to: Some(to) } => _ = list.insert_whole(to),
-        _ => return edit::list(list, op),
-    }
-    Ok(())
-}
+use crate::edit::Op;
 
 pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(), Code> {
     match *op {

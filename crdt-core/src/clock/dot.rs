@@ -68,6 +68,17 @@ impl ReplicaId {
     pub const fn to_bytes(self) -> [u8; 16] {
         ((self.high as u128) << 64 | self.low as u128).to_be_bytes()
     }
+
+    /// Returns whether this is the writer of a seed or of a migration, or the id of ones under which both are drafted.
+    ///
+    /// Such an id is derived from the bytes that it writes. If a release writes equal data differently, the content of
+    /// two devices no longer counts once.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_derived(self) -> bool {
+        // A seed's id begins with 40 zeros, and a migration's with 21.
+        self.to_bytes() == [1; 16] || (1..1 << 43).contains(&self.high)
+    }
 }
 
 impl From<Uuid> for ReplicaId {

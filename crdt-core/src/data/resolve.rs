@@ -29,7 +29,7 @@ impl Shape {
                 (Type::Of(Kind::GSet | Kind::OrSet | Kind::RwSet), _) => {
                     (shape.values.convert(step)?.into_owned(), None)
                 }
-                (Type::WholeList | Type::Of(Kind::List | Kind::Tree), Value::Text(id)) => {
+                (Type::Of(Kind::List | Kind::Tree), Value::Text(id)) => {
                     (id.parse::<Dot>().ok()?.to_id().into(), Some(shape.item()))
                 }
                 _ => return None,

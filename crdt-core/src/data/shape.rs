@@ -16,8 +16,6 @@ pub enum Type {
     Any,
     /// The type that has the name of this kind.
     Of(Kind),
-    /// A [`WholeList`](crate::WholeList).
-    WholeList,
     /// A [`WholeMap`](crate::WholeMap).
     WholeMap,
     /// A [`Json`](crate::Json).
@@ -123,7 +121,6 @@ impl Shape {
         match self.of {
             Type::Any => None,
             Type::Of(kind) => Some(kind),
-            Type::WholeList => Some(Kind::List),
             Type::WholeMap | Type::Json | Type::WholeJson => Some(Kind::OrMap),
         }
     }
@@ -182,7 +179,7 @@ impl Shape {
     pub(crate) fn levels(&self) -> usize {
         match self.of {
             Type::WholeMap => 3,
-            Type::WholeList | Type::Of(Kind::List | Kind::Tree) => 2,
+            Type::Of(Kind::List | Kind::Tree) => 2,
             _ => 1,
         }
     }

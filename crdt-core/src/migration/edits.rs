@@ -8,7 +8,7 @@
 //! whether it only refers to that, or keeps it in view.
 //!
 //! Removing the entries of a result is not enough. A copy that an undo or a restore has written keeps its item beside
-//! that of the remaining result, and an edit keeps a part of an item of a plain `List`. These *leftovers* are *swept*:
+//! that of the remaining result, and an edit keeps a part of a list item of `90405b14`. These *leftovers* are *swept*:
 //! they are removed, too.
 //!
 //! For example, a result has the item `{ sku: "bolt", stock: 10 }`, and a user sets its stock to 6. Then another result

@@ -143,7 +143,7 @@ impl Migrator {
     /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
     /// A result that nobody has edited is computed again when more edits of these fields are there.
     ///
-    /// [`run`](Self::run) then also removes the edited items of a replaced [`List`](crate::List), and what was restored in a replaced
+    /// [`run`](Self::run) then also removes the edited items that a replaced result of `90405b14` leaves in a [`List`](crate::List), and what was restored in a replaced
     /// result. Get those from [`replaced`](Self::replaced) first.
     #[must_use]
     pub fn reading(self, old: Shape) -> Self {

@@ -13,14 +13,14 @@ use crate::{Conflict, DotStore, Edit, Timestamp, Value};
 /// Reads a data type into a type of your own.
 ///
 /// ```
-/// use crdt_core::{Causal, EwFlag, ReplicaId, Text, Timestamp, WholeList, Writer, plain};
+/// use crdt_core::{Causal, EwFlag, ReplicaId, Text, Timestamp, List, Writer, plain};
 ///
 /// crdt_core::fields! { pub struct Task { label: Text, done: EwFlag } }
 ///
 /// #[derive(serde::Serialize, serde::Deserialize)]
 /// struct Row { label: String, done: bool }
 ///
-/// let (mut tasks, mut me) = (Causal::<WholeList<Task>>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// let (mut tasks, mut me) = (Causal::<List<Task>>::new(), Writer::new(ReplicaId::from_u128(1)));
 /// let rows = [Row { label: "Buy tea".into(), done: false }];
 /// let _ = tasks.try_edit(&mut me, |tasks| plain::assign_serde(tasks, Timestamp::new(1, 0), &rows))?;
 /// assert_eq!(plain::read_as::<Vec<Row>>(&*tasks)?[0].label, "Buy tea");
@@ -41,7 +41,7 @@ pub fn read_as<T: DeserializeOwned>(store: &impl DotStore) -> Result<T, ConvertE
 ///
 /// ```
 /// use crdt_core::clocks::Dot;
-/// use crdt_core::{Causal, ReplicaId, Text, Timestamp, WholeList, Writer, plain};
+/// use crdt_core::{Causal, ReplicaId, Text, Timestamp, List, Writer, plain};
 /// use serde_json::json;
 ///
 /// crdt_core::fields! { pub struct Task { label: Text, owner: Text } }
@@ -53,7 +53,7 @@ pub fn read_as<T: DeserializeOwned>(store: &impl DotStore) -> Result<T, ConvertE
 ///     label: String,
 /// }
 ///
-/// let (mut tasks, mut me) = (Causal::<WholeList<Task>>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// let (mut tasks, mut me) = (Causal::<List<Task>>::new(), Writer::new(ReplicaId::from_u128(1)));
 /// let now = Timestamp::new(1, 0);
 /// let _ = tasks.try_edit(&mut me, |tasks| plain::assign_serde(tasks, now, &json!([{ "label": "Tea", "owner": "Ada" }])))?;
 ///

@@ -29,8 +29,8 @@ const LEAVES: [Type; 12] = [
     Type::Json,
     Type::WholeJson,
 ];
-pub(super) const CONTAINERS: [Type; 5] =
-    [Type::Of(Kind::List), Type::WholeList, Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
+pub(super) const CONTAINERS: [Type; 4] =
+    [Type::Of(Kind::List), Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
 impl Schema {
@@ -72,9 +72,7 @@ impl Schema {
                     old => (*name, schema.data(old, chance)),
                 }))
             }
-            Self::Around(Type::Of(Kind::List) | Type::WholeList, item) => {
-                list(old, chance, &|old, chance| item.data(old, chance))
-            }
+            Self::Around(Type::Of(Kind::List), item) => list(old, chance, &|old, chance| item.data(old, chance)),
             Self::Around(Type::Of(Kind::Tree), item) => record([("root", nodes(item, field(old, "root"), chance))]),
             Self::Around(_, item) => map(old, chance, &|old, chance| item.data(old, chance)),
             Self::Leaf(Type::Of(Kind::Counter)) => (chance.below(9) as i64 - 3).into(),

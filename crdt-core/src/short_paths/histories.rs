@@ -16,11 +16,11 @@ use crate::state::patch::{Patch, Sweep};
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{
     Causal, Change, Counter, Delta, Document, DotStore, EditError, EditOptions, History, Json, Kind, List, LwwRegister,
-    Merge, OrMap, Outline, ReplicaId, Reporting, Text, Timestamp, Tree, Value, WholeList, WholeMap, Writer,
+    Merge, OrMap, Outline, ReplicaId, Reporting, Text, Timestamp, Tree, Value, WholeMap, Writer,
 };
 
 crate::fields! {
-    pub struct Card { a: Text, b: LwwRegister<Value>, c: WholeList<Counter>, d: Json }
+    pub struct Card { a: Text, b: LwwRegister<Value>, c: List<Counter>, d: Json }
 }
 
 crate::fields! {
@@ -32,7 +32,7 @@ pub(super) fn board() -> Schema {
     let leaf = |kind| Schema::Leaf(Type::Of(kind));
     let around = |of, item| Schema::Around(of, Box::new(item));
     let named = |fields: [Schema; 4]| Schema::Struct(["a", "b", "c", "d"].into_iter().zip(fields).collect());
-    let counters = around(Type::WholeList, leaf(Kind::Counter));
+    let counters = around(Type::Of(Kind::List), leaf(Kind::Counter));
     let card = named([leaf(Kind::Text), leaf(Kind::LwwRegister), counters, Schema::Leaf(Type::Json)]);
     let containers = [Type::Of(Kind::List), Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
     named(containers.map(|of| around(of, card.clone())))
@@ -189,7 +189,7 @@ fn so_do_those_of_a_struct() {
 /// An assignment in Rust has one timestamp. A page applies a patch edit by edit, and its clock ticks for each write.
 #[test]
 fn rows_take_the_rising_timestamps_of_single_writes() {
-    type Names = WholeList<LwwRegister<Value>>;
+    type Names = List<LwwRegister<Value>>;
     let shape = Names::plain_shape();
     let data = Snapshot::from(Value::List(["Ann", "Bob", "Cem"].map(Value::from).into_iter().collect()));
     let written = || {

@@ -11,12 +11,12 @@ use alloc::boxed::Box;
 use crate::data::elements::Elements;
 use crate::data::shape::{Shape, Type};
 use crate::state::patch::{Op, UNFIT, Writing, Written};
-use crate::types::list::{ItemEntry, Rule};
+use crate::types::list::ItemEntry;
 use crate::types::record::{Name, NodeEntry, Nodes};
 use crate::{
     BoundedCounter, Counter, Document, DocumentGrowMap, DocumentMap, Dot, DotStore, DwFlag, Edit, EditError, Element,
-    EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, List, LwwMap, LwwRegister, MvRegister, Node, OrMap, OrSet,
-    PnCounter, Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeList, WholeMap,
+    EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, LwwMap, LwwRegister, MvRegister, Node, OrMap, OrSet, PnCounter,
+    Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeMap,
 };
 
 pub(crate) trait Plain: DotStore {
@@ -219,10 +219,7 @@ impl<M: Removable> Plain for Items<M> {
                 return M::write_plain(&mut item, at.in_item());
             }
             ([], Op::Rows(_, index, rows)) => return edit.insert_rows(edit.len().min(*index), rows, at.times),
-            ([], Op::Create(_, index, _)) => {
-                let rule = if at.shape.of == Type::WholeList { Rule::Whole } else { Rule::EditWins };
-                return Ok(Some(edit.insert_item(edit.len().min(*index), rule).id()));
-            }
+            ([], Op::Create(_, index, _)) => return Ok(Some(edit.insert_item(edit.len().min(*index)).id())),
             ([], Op::Move(id, _, to)) => edit.move_to(index_of(id)?, *to),
             ([], Op::Remove(Step::Item { id, .. })) => edit.remove(index_of(id)?..=index_of(id)?),
             _ => return Err(UNFIT),
@@ -274,10 +271,14 @@ macro_rules! wrappers {
 }
 
 wrappers! {
-    [V: Removable] WholeList<V> as List<V> { of: Type::WholeList }
     [S: DotStore] Red<S> as S { is_red: true }
     [S: DotStore] Box<S> as S {}
     [] DocumentGrowMap as DocumentMap {}
+}
+
+#[cfg(feature = "laws")]
+wrappers! {
+    [V: Removable] crate::laws::EditWinsList<V> as crate::List<V> {}
 }
 
 impl<K: Name> Plain for Nodes<K> {
@@ -313,7 +314,7 @@ impl<K: Name> Plain for Nodes<K> {
                         ),
                         at,
                     ),)+
-                    Type::WholeList | Type::Of(Kind::List) => Items::write_plain(&mut edit.list(name), at),
+                    Type::Of(Kind::List) => Items::write_plain(&mut edit.list(name), at),
                     Type::Of(Kind::Tree) => Forest::write_plain(&mut edit.tree(name), at),
                     Type::WholeMap => whole_map(&mut edit.map(name), at),
                     Type::Json | Type::WholeJson => at.write_plain_json(&mut edit.map(name)),

@@ -128,7 +128,7 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
 ///
 /// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister). A call takes time in the size of the value that it names.
 ///
-/// **Source.** Those of [`OrMap`](crate::OrMap) and [`WholeList`](crate::WholeList).
+/// **Source.** Those of [`OrMap`](crate::OrMap) and [`List`](crate::List).
 ///
 /// **Choose** [`WholeJson`] for new fields.
 #[derive(Clone, Default)]

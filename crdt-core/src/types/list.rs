@@ -7,7 +7,6 @@
 //! rows.rs    adds new ones from rows
 //! moves.rs   where items were moved to
 //! rule.rs    whether an edit brings a removed item back
-//! whole.rs   lists whose items it does not bring back
 //! visibility.rs   what a list hides
 //! edit.rs    the cursor
 //! store.rs   adds and removes entries
@@ -30,27 +29,24 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod visibility;
-mod whole;
 
 #[doc(hidden)]
 pub use entry::{ItemEntry, ItemPlace};
 pub use items::Items;
 pub(crate) use rule::{Remains, Rule};
-pub use whole::WholeList;
 
-/// A list in which a removed item can come back, with only what a concurrent edit wrote. Most lists should be a [`WholeList`].
-///
-/// Its items are themselves data types, such as registers, texts, maps or other lists, and can be moved.
+/// A list whose items are data types, such as structs, texts or other lists, and can be moved.
 ///
 /// Items stay in the order in which they were put. What one replica inserts at a place stays together. An item is there
-/// from its insertion to its removal, even if nothing is in it. A concurrent edit in a removed item brings it back. It then
-/// stays, also if a replica empties it. It goes only if several replicas each remove a part of it at once, and nothing is left.
+/// from its insertion to its removal, even if nothing is in it. A removal wins over a concurrent edit of the item, which
+/// is then hidden, and reported as a [conflict](crate::Conflict).
 ///
 /// | concurrent | result |
 /// |---|---|
 /// | insert a, b ∥ insert x, y at one place | a, b, x, y or x, y, a, b, the same everywhere |
 /// | edit an item ∥ edit the same item | the item's own rules |
-/// | edit an item ∥ remove it | the item stays, with that edit alone. If it had been moved before, it is back where it was inserted |
+/// | edit an item ∥ remove it, or undo its insertion | it is gone |
+/// | edit an item ∥ remove it and undo that | it is back, whole. It has the edit, unless a writer has dropped that meanwhile |
 /// | remove an item ∥ remove it | it is gone |
 /// | move an item ∥ move it elsewhere | it is in one of the two places, the same everywhere |
 /// | move an item ∥ edit it | both |
@@ -60,8 +56,7 @@ pub use whole::WholeList;
 /// | move several items ∥ insert between them | the new item stays where it was inserted |
 ///
 /// ```
-/// use crdt_core::types::list::List;
-/// use crdt_core::{Causal, Merge, MvRegister, ReplicaId, Writer};
+/// use crdt_core::{Causal, List, Merge, MvRegister, ReplicaId, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let mut a = Causal::<List<MvRegister<String>>>::new();
@@ -83,15 +78,24 @@ pub use whole::WholeList;
 /// ```
 ///
 /// **Cost.** Reaching an item by its index or by its id takes O(log n). Stored: the item, and 300 to 400 bytes. Encoded:
-/// the item, and five bytes; if it was moved, about eight more.
+/// the item, and five bytes; if it was moved, about eight more. There are no tombstones. Edits that a removal had not seen
+/// stay stored until a replica next inserts, moves or removes an item.
 ///
-/// **Source.** That of [`Text`](crate::Text) for the order, and that of [`OrMap`] for what becomes of removed items. The
-/// place of a moved item is a register of its own, as in Kleppmann, *Moving Elements in List CRDTs*, 2020. Here a later
-/// move replaces those that its writer has seen, so no clock is needed.
+/// **Limits.** If you use [undo](crate::History), merge deltas in causal order, as crdt-sync does. A replica that
+/// receives an edit of a restored item before the undo treats the item as removed, and may drop that edit.
 ///
-/// **Choose** [`WholeList`] if a removed item should stay removed, [`Text`](crate::Text) for characters, and
-/// [`OrMap`] if items have names and no order.
+/// An item that a `List` of release `90405b14` or earlier has inserted keeps its rule: an edit that its removal had not
+/// seen brings it back, with that edit alone.
+///
+/// **Source.** That of [`Text`](crate::Text) for the order. An insertion that was seen and is not live says that its item
+/// was removed. The place of a moved item is a register of its own, as in Kleppmann, *Moving Elements in List CRDTs*,
+/// 2020. Here a later move replaces those that its writer has seen, so no clock is needed.
+///
+/// **Choose** [`Text`](crate::Text) for characters, and [`OrMap`] if items have names and no order.
 pub type List<V> = Items<OrMap<(), V>>;
+
+/// A second name of [`List`].
+pub type WholeList<V> = List<V>;
 
 impl<V: Removable> List<V> {
     /// Returns the item at an index. It is None if there is no such item, and `Some(None)` if nothing is in it.
@@ -111,7 +115,7 @@ impl<V: Removable> List<V> {
 impl<V: Removable> Edit<'_, List<V>> {
     /// Inserts an item before the one at `index`, or at the end if `index` is the length. Returns a cursor to fill it.
     pub fn insert(&mut self, index: usize) -> V::Cursor<'_> {
-        let name = self.insert_item(index, Rule::EditWins);
+        let name = self.insert_item(index);
         self.item(name)
     }
 

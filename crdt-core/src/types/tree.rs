@@ -71,14 +71,14 @@ pub use forest::Forest;
 /// There are no tombstones and no log. A node stores its creation and up to three moves, and keeps concurrent moves
 /// until it moves again.
 ///
-/// **Limits.** The limit of [`WholeList`](crate::WholeList) applies. If concurrent moves close more than 256 cycles
+/// **Limits.** The limit of [`List`](crate::List) applies. If concurrent moves close more than 256 cycles
 /// through one node, a node of the last cycle is a stray (an orphan) until the tree's structure is next edited.
 /// Releases without this type ask for an update when they meet it.
 ///
 /// **Source.** The problem is that of Kleppmann, Mulligan, Gomes, Beresford, *A Highly-Available Move Operation for Replicated
 /// Trees*, 2021. They replay a log of moves. Here a reader chooses among the live edges of each node, so no log is needed.
 ///
-/// **Choose** [`WholeList`](crate::WholeList) if items never leave their list.
+/// **Choose** [`List`](crate::List) if items never leave their list.
 pub type Tree<V> = Forest<OrMap<(), V>>;
 
 /// A [`Tree`] whose nodes have types that are known only at run time. A node holds what an item of a

@@ -123,7 +123,7 @@ impl Fit {
                 (.., []) => break,
                 // Skip the kinds that take no step: the key of a whole map, and the map that holds the data of an item.
                 (Type::WholeMap, _, [Kind::EwFlag, _, rest @ ..])
-                | (Type::WholeList | Type::Of(Kind::List | Kind::Tree), _, [_, rest @ ..])
+                | (Type::Of(Kind::List | Kind::Tree), _, [_, rest @ ..])
                 | (Type::Of(Kind::Record | Kind::OrMap | Kind::GMap), _, rest) => rest,
                 _ => return other_type,
             };

@@ -22,10 +22,11 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use crate::sample::{Record, Sample};
+use crdt_core::laws::EditWinsList;
 use crdt_core::{
     BoundedCounter, Canonical, Causal, Counter, Custom, DecodeError, Delta, Document, Dot, DotSet, DotStore, DwFlag,
-    Edit, Element, EwFlag, Fields, Float, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap,
-    OrSet, PnCounter, ReplicaId, RwSet, Summary, Text, Timestamp, Value, VersionVector, Writer,
+    Edit, Element, EwFlag, Fields, Float, GCounter, GMap, GSet, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
+    PnCounter, ReplicaId, RwSet, Summary, Text, Timestamp, Value, VersionVector, Writer,
 };
 use serde::{Deserialize, Serialize};
 
@@ -160,6 +161,21 @@ fn shape(number: u8) -> Shape {
     }
 }
 
+impl<V: Sample + crdt_core::Removable> Sample for EditWinsList<V> {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let (len, inner) = (at.len(), number / 8);
+        let index = usize::from(inner) % len.max(1);
+        match number % 8 {
+            _ if len == 0 => V::edit(&mut at.push(), inner),
+            0..3 => V::edit(&mut at.insert(index), inner),
+            3 => V::edit(&mut at.push(), inner),
+            4 => V::edit(&mut at.at(index), inner),
+            5 | 6 => at.move_to(index, len / 2),
+            _ => at.remove(index..len.min(index + 2)),
+        }
+    }
+}
+
 /// Every kind of node, nested as far as kinds allow.
 fn document(at: &mut Edit<'_, Document>, number: u8) {
     let few = i128::from(number) << 40;
@@ -233,8 +249,8 @@ fn build() -> Vec<Case> {
     });
     cases.sample::<Text>("text");
     cases.sample::<OrMap<u8, Text>>("or-map-of-texts");
-    cases.sample::<List<MvRegister<u64>>>("list");
-    cases.sample::<OrMap<u8, List<Text>>>("or-map-of-lists");
+    cases.sample::<EditWinsList<MvRegister<u64>>>("list");
+    cases.sample::<OrMap<u8, EditWinsList<Text>>>("or-map-of-lists");
     cases.sample::<crdt_core::Tree<Text>>("tree");
     cases.sample::<crdt_core::Json>("json");
     cases.sample::<crdt_core::WholeJson>("whole-json");
@@ -244,7 +260,7 @@ fn build() -> Vec<Case> {
         history.record(text, |text| text.remove(..2)).keep();
         history.undo(text).keep();
     });
-    cases.store::<List<MvRegister<u64>>>("list-with-kept-items", |list, number| {
+    cases.store::<EditWinsList<MvRegister<u64>>>("list-with-kept-items", |list, number| {
         let mut history = crdt_core::History::new(1);
         list.push().write(number);
         history.record(list, |list| list.remove(..1)).keep();

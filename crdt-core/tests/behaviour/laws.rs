@@ -42,6 +42,7 @@ crdt_test_cases::law_suite! {
     map_of_maps_of_maps_of_sets: Store<OrMap<u8, OrMap<u16, OrMap<u8, OrSet<u32>>>>>;
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
+    stored_list_of_registers: Store<crdt_core::laws::EditWinsList<MvRegister<u8>>>;
     whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     tree_of_texts: Store<crdt_core::Tree<Text>>;
     json: Store<crdt_core::Json>;

@@ -19,14 +19,27 @@ fn write(list: &mut Edit<'_, Lines>, words: &str) {
     words.split(' ').for_each(|word| list.push().push(word));
 }
 
+/// Writes items as release `90405b14` did: an edit brings them back after their removal.
+fn write_stored(list: &mut Edit<'_, Lines>, words: &str) {
+    for word in words.split(' ') {
+        let end = list.len();
+        list.insert_edit_wins(end);
+        list.at(end).push(word);
+    }
+}
+
 /// What comes of edits that are made at the same time on top of `base`, for each order of the writers' ids and of the
 /// deliveries. All replicas must agree each time. Whoever edits the list next leaves nothing of what is gone.
 fn outcomes<const N: usize>(base: &str, edits: [Editing<'_>; N]) -> Vec<String> {
+    outcomes_after(&|list| write(list, base), edits)
+}
+
+fn outcomes_after<const N: usize>(start: Editing<'_>, edits: [Editing<'_>; N]) -> Vec<String> {
     let mut lists = Vec::new();
     for shift in 0..N {
         for reverse in [false, true] {
             let mut first = Replica::<Lines>::new(100);
-            let _ = first.edit(|list| write(list, base));
+            let _ = first.edit(start);
             let mut deltas = Vec::new();
             for (number, edit) in edits.iter().enumerate() {
                 let place = (number + shift) % N;
@@ -61,10 +74,36 @@ fn what_each_inserts_stays_together() {
 }
 
 #[test]
-fn an_item_that_is_edited_while_it_is_removed_stays_with_that_edit() {
+fn an_item_that_is_edited_while_it_is_removed_is_gone() {
     let removes: Editing<'_> = &|list| list.remove(1..2);
-    assert_eq!(outcomes("one two six", [removes, &|list| list.at(1).push("!")]), ["one ! six"]);
+    assert_eq!(outcomes("one two six", [removes, &|list| list.at(1).push("!")]), ["one six"]);
     assert_eq!(outcomes("one two six", [removes, &|list| list.remove(0..2)]), ["six"]);
+}
+
+#[test]
+fn a_stored_item_keeps_its_rule_and_a_new_one_is_whole_wherever_it_stands() {
+    for index in 0..=2 {
+        let start: Editing<'_> = &|list| {
+            write_stored(list, "one six");
+            list.insert(index).push("new");
+        };
+        let mut expected = vec!["one!", "six!"];
+        expected.insert(index, "new!");
+        let shouts: Editing<'_> = &|list| (0..3).for_each(|at| list.at(at).push("!"));
+        assert_eq!(outcomes_after(start, [shouts]), [expected.join(" ")]);
+        assert_eq!(outcomes_after(start, [shouts, &|list| list.remove(..)]), ["! !"]);
+    }
+}
+
+/// A new item between stored ones is named elsewhere and moved there. A list that only grows must not pay that for ever.
+#[test]
+fn appending_to_stored_items_takes_no_moves() {
+    let mut a = Replica::<Lines>::new(1);
+    let _ = a.edit(|list| write_stored(list, "a b"));
+    let before = a.state.live_len();
+    let _ = a.edit(|list| write(list, "c d e"));
+    let (items, letters) = (3, 3);
+    assert_eq!((read(&a.state).as_str(), a.state.live_len() - before), ("a b c d e", items + letters));
 }
 
 #[test]
@@ -86,15 +125,16 @@ fn s32_a_moved_item_keeps_what_others_write_in_it() {
     assert_eq!(outcomes("a b c", [&|list| list.move_to(0, 2), &|list| list.at(0).push("!")]), ["b c a!"]);
     // Removed by a third: that one had not seen the edit, and neither the move.
     let edits: [Editing<'_>; 3] = [&|list| list.move_to(0, 2), &|list| list.at(0).push("!"), &|list| list.remove(0..1)];
-    assert_eq!(outcomes("a b c", edits), ["b c !"]);
+    assert_eq!(outcomes("a b c", edits), ["b c"]);
+    assert_eq!(outcomes_after(&|list| write_stored(list, "a b c"), edits), ["b c !"]);
 }
 
 /// The removal took the move with it.
 #[test]
-fn an_edit_brings_an_item_back_to_where_it_was_inserted() {
+fn an_edit_brings_a_stored_item_back_to_where_it_was_inserted() {
     let after = concurrently::<Lines>(
         |list| {
-            write(list, "a b c");
+            write_stored(list, "a b c");
             list.move_to(0, 2);
         },
         |list| list.remove(2..3),
@@ -138,7 +178,7 @@ fn s32_a_removal_an_edit_and_a_move_in_any_order() {
         }
     }
     results.dedup();
-    assert_eq!((results.len(), results[0].0.as_str()), (1, "c ! a"));
+    assert_eq!((results.len(), results[0].0.as_str()), (1, "c a"));
 }
 
 #[test]
@@ -360,7 +400,7 @@ fn hostile_bytes() {
 #[test]
 fn an_item_that_came_back_stays_when_it_is_emptied() {
     let mut a = Replica::<Lines>::new(1);
-    let _ = a.edit(|list| write(list, "one two six"));
+    let _ = a.edit(|list| write_stored(list, "one two six"));
     let mut b = a.fork(2);
     let removal = b.edit(|list| list.remove(1..2));
     let _ = a.edit(|list| list.at(1).push("!"));
@@ -378,7 +418,10 @@ fn an_item_that_came_back_stays_when_it_is_emptied() {
 fn a_move_does_not_bring_back_what_the_list_is_in() {
     let after = concurrently::<List<Lines>>(
         |columns| {
-            (0..2).for_each(|_| write(&mut columns.push(), "a b"));
+            for index in 0..2 {
+                columns.insert_edit_wins(index);
+                write(&mut columns.at(index), "a b");
+            }
         },
         |columns| columns.remove(0..1),
         |columns| columns.at(0).move_to(0, 1),

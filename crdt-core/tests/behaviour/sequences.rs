@@ -297,7 +297,7 @@ fn s21_a_key_removed_while_somebody_types_below_it() {
 
 #[test]
 fn s22_a_text_in_a_list_in_a_map_is_removed_at_each_level() {
-    for (level, left) in [&["one", "!"][..], &["one", "!"], &["!"], &["!"]].into_iter().enumerate() {
+    for (level, left) in [&["one", "!"][..], &["one"], &[], &[]].into_iter().enumerate() {
         let after = concurrently::<Document>(
             |doc| ["one", "two"].into_iter().for_each(|line| doc.map("notes").list(7u8).push().text(()).push(line)),
             |doc| match level {

@@ -28,8 +28,11 @@ fn edit(at: &mut Edit<'_, DocumentItem>, g: &mut Gen, depth: usize) {
                 (0, len @ 1..) => list.remove(n % len..=n % len),
                 (1, len @ 1..) => list.move_to(n % len, below(g, len)),
                 (2, len @ 1..) => edit(&mut list.at(n % len), g, depth - 1),
-                (_, len) if kind % 2 == 0 => edit(&mut list.insert(n % (len + 1)), g, depth - 1),
-                (_, len) => edit(&mut list.insert_whole(n % (len + 1)), g, depth - 1),
+                (_, len) if kind % 2 == 0 => {
+                    list.insert_edit_wins(n % (len + 1));
+                    edit(&mut list.at(n % (len + 1)), g, depth - 1);
+                }
+                (_, len) => edit(&mut list.insert(n % (len + 1)), g, depth - 1),
             }
         }
         8 => match (what, at.map("map"), n as u64 % 2) {
@@ -184,7 +187,7 @@ fn erasing_finds_restored_copies_and_leaves_other_fields() {
 #[test]
 fn erasing_leaves_what_was_brought_back_and_what_has_not_arrived() {
     let (mut replica, mut archive) = (written("Dear Bob"), Archive::new());
-    let _ = replica.edit(|root| root.list("cards").insert_whole(0).register("title").write("tea"));
+    let _ = replica.edit(|root| root.list("cards").insert(0).register("title").write("tea"));
     let first = save(&mut archive, &replica);
     let mut ahead = replica.fork(2);
     let _ = ahead.edit(|root| root.text("body").push(", hi"));

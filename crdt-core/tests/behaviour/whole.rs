@@ -180,12 +180,13 @@ fn an_undo_writes_nothing_under_a_key_that_was_removed_or_has_a_new_value() {
 fn an_undo_leaves_a_plain_item_that_only_swept_edits_had_kept() {
     type Step<'s> = &'s dyn Fn(&mut Edit<'_, Document>);
     let mut me = Replica::<Document>::new(1);
-    done(me.edit(|root| done(root.list("columns").push().list(()).insert_whole(0))));
+    done(me.edit(|root| root.list("columns").insert_edit_wins(0)));
+    done(me.edit(|root| done(root.list("columns").at(0).list(()).insert(0))));
     let version = me.state.clone();
     let late = me.fork(2).edit(|root| root.list("columns").at(0).list(()).at(0).text(()).push("late"));
     done(me.edit(|root| root.list("columns").remove(..)));
     me.merge(&late);
-    let insert = |root: &mut Edit<'_, Document>| done(root.list("columns").at(0).list(()).insert_whole(0));
+    let insert = |root: &mut Edit<'_, Document>| done(root.list("columns").at(0).list(()).insert(0));
     let steps: [Step<'_>; 2] = [&insert, &|root| done(version.restore_into(root))];
     for step in steps {
         let (mut me, mut history) = (me.fork(3), History::<Document>::new(1));

@@ -425,7 +425,6 @@ pub(super) fn types() -> Vec<Type> {
             Edit "at": f.at(any(n, f.len())).register(()).write(n),
             Edit "move_to": f.move_to(any(n, f.len()), any(NEW + n, f.len())),
             Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
-            Read "is_whole": f.is_whole(),
             Typed "get/insert/at/push typed": typed::list,
             TypedAll "iter typed": typed::all_of_list,
             ReadAll "ids": f.ids().count(),
@@ -433,13 +432,12 @@ pub(super) fn types() -> Vec<Type> {
             ReadAll "all registers": f.data().filter_map(|item| item.register(())).count(),
             EditAll "clear": f.clear(),
         }
-        List, list, ["list/whole", "record/list"] {
-            fill: f.insert_whole(any(n, f.len())).register(()).write(n),
+        List, list, ["list"] {
+            fill: f.insert_edit_wins(any(n, f.len())),
             churn: f.at(any(n, f.len())).register(()).write(n),
-            Edit "insert_whole": f.insert_whole(any(n, f.len())).register(()).write(n),
-            Typed "insert/push/at/remove/move_to/len/is_empty typed": typed::whole_list,
-            TypedAll "clear typed": typed::all_of_whole_list,
-            Edit "remove a whole item": f.remove(any(n, f.len())..=any(n, f.len())),
+            Edit "insert_edit_wins": f.insert_edit_wins(any(n, f.len())),
+            Edit "insert among stored items": f.insert(any(n, f.len())).register(()).write(n),
+            Edit "remove a stored item": f.remove(any(n, f.len())..=any(n, f.len())),
         }
         OrMap, map, ["map/whole_map", "record/whole"] {
             fill: f.insert_whole(n).register(()).write(n),

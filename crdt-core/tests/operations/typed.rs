@@ -4,7 +4,7 @@
 use crdt_core::plain::{Op, Sweep, Writing};
 use crdt_core::{
     Causal, Counter, Document, DocumentMap, Dot, DotStore, GMap, Json, Kind, List, Max, Merged, OrMap, Parent, Step,
-    Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, Writer,
+    Timestamp, Tree, Value, WholeJson, WholeMap, Writer,
 };
 
 use super::field::id;
@@ -121,21 +121,6 @@ fn filled<S: DotStore>(size: u64, add: fn(&mut S::Cursor<'_>, u64)) -> (Causal<S
     (state, writer)
 }
 
-pub(super) fn whole_list(size: u64) -> Call {
-    let (mut list, mut writer) = filled::<WholeList<Counter>>(size, |list, _| drop(list.push()));
-    Box::new(move |n| {
-        let index = (size / 2 + n) as usize;
-        let _ = list.edit(&mut writer, |list| {
-            assert!(list.len() > index && !list.is_empty());
-            list.insert(index).add(1);
-            list.at(index).add(1);
-            list.push().add(1);
-            list.move_to(index, index / 2);
-            list.remove(index..=index);
-        });
-    })
-}
-
 pub(super) fn tree(size: u64) -> Call {
     let (mut tree, mut writer) =
         filled::<Tree<Counter>>(size, |tree, n| _ = tree.create(Parent::Root, n as usize).unwrap());
@@ -172,9 +157,4 @@ pub(super) fn all_of_whole_map(size: u64) -> Call {
 pub(super) fn all_of_list(size: u64) -> Call {
     let (list, _) = filled::<List<Counter>>(size, |list, _| list.push().add(1));
     Box::new(move |_| assert_eq!(list.iter().count() as u64, size))
-}
-
-pub(super) fn all_of_whole_list(size: u64) -> Call {
-    let (mut list, mut writer) = filled::<WholeList<Counter>>(size, |list, _| list.push().add(1));
-    Box::new(move |_| _ = list.edit(&mut writer, |list| list.clear()))
 }

@@ -4,8 +4,7 @@
 
 use crdt_core::{
     BoundedCounter, Counter, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, Parent, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Tree, Value, WholeList,
-    WholeMap,
+    MvRegister, OrMap, OrSet, Parent, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Tree, Value, WholeMap,
 };
 use std::fmt::Debug;
 
@@ -269,21 +268,6 @@ impl Sample for Text {
 }
 
 impl<V: Sample + Removable> Sample for List<V> {
-    fn edit(at: &mut Edit<'_, Self>, number: u8) {
-        let (len, inner) = (at.len(), number / 8);
-        let index = usize::from(inner) % len.max(1);
-        match number % 8 {
-            _ if len == 0 => V::edit(&mut at.push(), inner),
-            0..3 => V::edit(&mut at.insert(index), inner),
-            3 => V::edit(&mut at.push(), inner),
-            4 => V::edit(&mut at.at(index), inner),
-            5 | 6 => at.move_to(index, len / 2),
-            _ => at.remove(index..len.min(index + 2)),
-        }
-    }
-}
-
-impl<V: Sample + Removable> Sample for WholeList<V> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), number / 4);
         let index = usize::from(inner) % len.max(1);

@@ -103,11 +103,11 @@ test("a key outlives its last letter, and no undo or edit brings it back once it
   agree(a, b, "notes", {});
 });
 
-test("a list that becomes whole keeps its items and their rule", () => {
-  const old = createDoc({ schema: { lines: t.list(t.text()) }, documentId: "board" });
-  old.assign({ lines: ["b", "d"] });
-  const [a, b] = replicas(2, { lines: t.wholeList(t.text()) });
-  a.merge(old.encode());
+test("stored items of the last release keep their rule, and new ones among them are whole", () => {
+  // What `t.list(t.text())` of 90405b14 has made of ["b", "d"].
+  const stored = Uint8Array.fromHex("c1013c8ebf60d1d5b365e94372e4586d0341010004000e01056c696e65731101010102020205000001000303010100000002100101010402020201080202020001620164");
+  const [a, b] = replicas(2, { lines: t.list(t.text()) });
+  a.merge(stored);
   a.assign({ lines: [..."abcde"] });
   agree(a, b, "lines", [..."abcde"]);
   a.root.lines.clear();

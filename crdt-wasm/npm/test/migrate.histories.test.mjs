@@ -10,8 +10,8 @@ import { chance } from "./chance.mjs";
 import { meet, sleep } from "./help.mjs";
 import { bare, forSeeds } from "./plain/data.mjs";
 
-const rows = (title) => t.wholeList(t.struct({ title, note: t.text() }));
-const [a, b, c] = [{ todos: t.wholeList(t.struct({ title: t.lwwRegister() })) }, { tasks: rows(t.text()) }, { cards: rows(t.lwwRegister()) }];
+const rows = (title) => t.list(t.struct({ title, note: t.text() }));
+const [a, b, c] = [{ todos: t.list(t.struct({ title: t.lwwRegister() })) }, { tasks: rows(t.text()) }, { cards: rows(t.lwwRegister()) }];
 const toTasks = { name: "tasks", from: a, into: b, to: ({ todos }) => ({ tasks: todos }) };
 const toCards = { name: "cards", from: b, to: ({ tasks }) => ({ cards: tasks }) };
 const RELEASES = [[a, []], [b, [toTasks]], [c, [toTasks, toCards]]];
@@ -165,8 +165,8 @@ test("a dismissal takes space for what was missed, not for the old data", () => 
 });
 
 test("a restore goes with the result that it was made in, whoever sees it first", async () => {
-  const [from, schema] = [{ name: t.lwwRegister(), log: t.text() }, { text: t.text(), rows: t.list(t.text()), whole: t.wholeList(t.text()), tree: t.tree(t.text()) }];
-  const to = ({ name }) => ({ text: name, rows: [name], whole: [name], tree: { root: [{ data: name, children: [] }] } });
+  const [from, schema] = [{ name: t.lwwRegister(), log: t.text() }, { text: t.text(), rows: t.list(t.text()), tree: t.tree(t.text()) }];
+  const to = ({ name }) => ({ text: name, rows: [name], tree: { root: [{ data: name, children: [] }] } });
   for (const isLate of [false, true]) {
     const [old, store] = [createDoc({ schema: from, documentId: "d" }), memoryStore()];
     const { id } = await (old.root.name.set("Draft"), await openVersions(old, { store })).save();
@@ -186,11 +186,11 @@ test("a restore goes with the result that it was made in, whoever sees it first"
 });
 
 /** Returns two devices whose results have the same content but not the same id: one was computed again. */
-async function withEqualResults(kind) {
+async function withEqualResults() {
   const [old, store] = [withTodos("milk"), memoryStore()];
   const { id } = await (await openVersions(old, { store })).save();
   const upgraded = () => {
-    const doc = createDoc({ schema: { tasks: t[kind](t.struct({ title: t.text(), note: t.text() })) }, documentId: "d", initial: old.encode() });
+    const doc = createDoc({ schema: { tasks: t.list(t.struct({ title: t.text(), note: t.text() })) }, documentId: "d", initial: old.encode() });
     migrate(doc, { name: "tasks", from: a, to: toTasks.to });
     return doc;
   };
@@ -201,32 +201,30 @@ async function withEqualResults(kind) {
   return { office, laptop: upgraded(), restore: async (doc) => (await openVersions(doc, { store })).restore(id) };
 }
 
-for (const kind of ["list", "wholeList"]) {
-  test(`a restore of a ${kind} stays when another result with the same content is replaced`, async () => {
-    const { office, laptop, restore } = await withEqualResults(kind);
-    await restore(laptop);
-    meet(laptop, office);
-    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot().tasks, [{ title: "milk", note: "" }]);
-  });
+test("a restore of a list stays when another result with the same content is replaced", async () => {
+  const { office, laptop, restore } = await withEqualResults();
+  await restore(laptop);
+  meet(laptop, office);
+  for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot().tasks, [{ title: "milk", note: "" }]);
+});
 
-  test(`a restore of a ${kind} goes with its result, although one with the same content stays`, async () => {
-    const { office, laptop, restore } = await withEqualResults(kind);
-    office.root.tasks.at(0).note.update("a week of notes, and more of them than the restore makes edits");
-    const expected = office.snapshot();
-    await restore(laptop);
-    meet(laptop, office);
-    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
-  });
+test("a restore of a list goes with its result, although one with the same content stays", async () => {
+  const { office, laptop, restore } = await withEqualResults();
+  office.root.tasks.at(0).note.update("a week of notes, and more of them than the restore makes edits");
+  const expected = office.snapshot();
+  await restore(laptop);
+  meet(laptop, office);
+  for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
+});
 
-  test(`an edited row of a ${kind} goes with its result, although one with the same content stays`, async () => {
-    const { office, laptop } = await withEqualResults(kind);
-    office.root.tasks.at(0).note.update("a week of notes");
-    laptop.root.tasks.at(1).note.update("!");
-    const expected = office.snapshot();
-    meet(laptop, office);
-    for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
-  });
-}
+test("an edited row of a list goes with its result, although one with the same content stays", async () => {
+  const { office, laptop } = await withEqualResults();
+  office.root.tasks.at(0).note.update("a week of notes");
+  laptop.root.tasks.at(1).note.update("!");
+  const expected = office.snapshot();
+  meet(laptop, office);
+  for (const doc of [laptop, office]) assert.deepEqual(doc.snapshot(), expected);
+});
 
 test("two restores into equal states both go with their result", async () => {
   const [old, store] = [withTodos("milk"), memoryStore()];
@@ -430,54 +428,50 @@ for (const newest of [1, 2]) {
   });
 }
 
-for (const kind of ["list", "wholeList"]) {
-  test(`in random histories with restores and dismissals, no row of a ${kind} is doubled or partial`, async (context) => {
-    const schema = { tasks: t[kind](t.struct({ title: t.text(), note: t.text() })) };
-    const tally = { restores: 0, replaced: 0, dismissals: 0 };
-    let now = 0;
-    context.mock.method(Date, "now", () => now);
-    await forSeeds(60, async (_, seed) => {
-      const [below, told, notes, store, first] = [chance(seed), [], [], memoryStore(), withTodos("<a>", "<b>")];
-      const { id } = await (await openVersions(first, { store })).save();
-      first.list.push({ title: "<c>" });
-      const upgraded = (initial) => {
-        const doc = createDoc({ schema, documentId: "d", initial });
-        doc.onNotice(({ replaced }) => replaced && (told.push(replaced), tally.replaced++));
-        doc.onConflict(({ written }) => told.push(written));
-        migrate(doc, { name: "tasks", from: a, to: toTasks.to });
-        return doc;
-      };
-      const docs = [0, 1, 2].map(() => open(0, first.encode()));
-      let hasRestored = false;
-      for (let step = 0; step < 20; step++) {
-        now = 1e12 + 1_000 * step + below(20_000);
-        const [at, act] = [below(3), below(8)];
-        const doc = docs[at];
-        if (act === 0) doc.merge(docs[below(3)].encode());
-        else if (doc.list && act < 4) doc.list.push({ title: `<${step}>` });
-        else if (doc.list || act === 1) docs[at] = upgraded(doc.encode());
-        else if (act === 2) {
-          dismissMissed(doc, "tasks");
-          tally.dismissals++;
-        } else if (act === 3) {
-          await (await openVersions(doc, { store })).restore(id);
-          [hasRestored, tally.restores] = [true, tally.restores + 1];
-        } else if (doc.root.tasks.length > 0) doc.root.tasks.at(below(doc.root.tasks.length)).note.insert(0, notes[notes.push(`(${step})`) - 1]);
-      }
-      const all = docs.map((doc) => (doc.list ? upgraded(doc.encode()) : doc));
-      for (let round = 0; round < 3; round++) for (const doc of all) for (const other of all) doc.merge(other.encode());
-      const last = upgraded(all[0].encode());
-      await sleep(0);
-      for (const doc of all) assert.deepEqual(doc.encode(), last.encode());
-      const titles = last.snapshot().tasks.map(({ title }) => title);
-      // An edit keeps a part of a plain item that a concurrent restore has removed, as it does after any removal.
-      const whole = hasRestored && kind === "list" ? titles.filter(Boolean) : titles;
-      assert.ok(whole.every(Boolean), `a partial row in ${JSON.stringify(last)}`);
-      assert.deepEqual([...new Set(whole)], whole);
-      assert.ok(whole.includes("<a>") && whole.includes("<b>"));
-      if (!hasRestored) for (const note of notes) assert.ok(JSON.stringify([last, told]).includes(note), `${note} is lost`);
-      for (const doc of new Set([first, last, ...docs, ...all])) doc.dispose();
-    });
-    assert.ok(Object.values(tally).every((count) => count >= 10), JSON.stringify(tally));
+test("in random histories with restores and dismissals, no row of a list is doubled or partial", async (context) => {
+  const schema = { tasks: t.list(t.struct({ title: t.text(), note: t.text() })) };
+  const tally = { restores: 0, replaced: 0, dismissals: 0 };
+  let now = 0;
+  context.mock.method(Date, "now", () => now);
+  await forSeeds(60, async (_, seed) => {
+    const [below, told, notes, store, first] = [chance(seed), [], [], memoryStore(), withTodos("<a>", "<b>")];
+    const { id } = await (await openVersions(first, { store })).save();
+    first.list.push({ title: "<c>" });
+    const upgraded = (initial) => {
+      const doc = createDoc({ schema, documentId: "d", initial });
+      doc.onNotice(({ replaced }) => replaced && (told.push(replaced), tally.replaced++));
+      doc.onConflict(({ written }) => told.push(written));
+      migrate(doc, { name: "tasks", from: a, to: toTasks.to });
+      return doc;
+    };
+    const docs = [0, 1, 2].map(() => open(0, first.encode()));
+    let hasRestored = false;
+    for (let step = 0; step < 20; step++) {
+      now = 1e12 + 1_000 * step + below(20_000);
+      const [at, act] = [below(3), below(8)];
+      const doc = docs[at];
+      if (act === 0) doc.merge(docs[below(3)].encode());
+      else if (doc.list && act < 4) doc.list.push({ title: `<${step}>` });
+      else if (doc.list || act === 1) docs[at] = upgraded(doc.encode());
+      else if (act === 2) {
+        dismissMissed(doc, "tasks");
+        tally.dismissals++;
+      } else if (act === 3) {
+        await (await openVersions(doc, { store })).restore(id);
+        [hasRestored, tally.restores] = [true, tally.restores + 1];
+      } else if (doc.root.tasks.length > 0) doc.root.tasks.at(below(doc.root.tasks.length)).note.insert(0, notes[notes.push(`(${step})`) - 1]);
+    }
+    const all = docs.map((doc) => (doc.list ? upgraded(doc.encode()) : doc));
+    for (let round = 0; round < 3; round++) for (const doc of all) for (const other of all) doc.merge(other.encode());
+    const last = upgraded(all[0].encode());
+    await sleep(0);
+    for (const doc of all) assert.deepEqual(doc.encode(), last.encode());
+    const titles = last.snapshot().tasks.map(({ title }) => title);
+    assert.ok(titles.every(Boolean), `a partial row in ${JSON.stringify(last)}`);
+    assert.deepEqual([...new Set(titles)], titles);
+    assert.ok(titles.includes("<a>") && titles.includes("<b>"));
+    if (!hasRestored) for (const note of notes) assert.ok(JSON.stringify([last, told]).includes(note), `${note} is lost`);
+    for (const doc of new Set([first, last, ...docs, ...all])) doc.dispose();
   });
-}
+  assert.ok(Object.values(tally).every((count) => count >= 10), JSON.stringify(tally));
+});

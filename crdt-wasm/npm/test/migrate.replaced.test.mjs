@@ -8,7 +8,7 @@ import { chance } from "./chance.mjs";
 import { sleep } from "./help.mjs";
 import { bare, forSeeds } from "./plain/data.mjs";
 
-const from = { names: t.wholeList(t.lwwRegister()) };
+const from = { names: t.list(t.lwwRegister()) };
 const row = t.struct({ title: t.lwwRegister(), note: t.text() });
 const rowOf = (title) => ({ title, note: "" });
 const byName = (names, value) => Object.fromEntries(names.map((name) => [name, value(name)]));
@@ -34,7 +34,6 @@ const update = (change) => (field, word) => {
 };
 /** Each has a type, its data for some names, and edits. An edit writes the word that it gets, unless it removes, moves or marks. */
 const FIELDS = {
-  wholeList: { type: t.wholeList(row), ...LIST },
   list: { type: t.list(row), ...LIST },
   wholeMap: { type: t.wholeMap(row), ...MAP },
   map: { type: t.map(row), ...MAP },
@@ -78,7 +77,7 @@ function oldData() {
 /** The laptop has seen more of the old data, and migrates first. Nobody edits the fields beside `work`, which differ, too. */
 function teamAndLaptop(context, { type, to }) {
   const [less, more] = oldData();
-  const schema = { before: t.text(), work: type, after: t.wholeList(t.text()) };
+  const schema = { before: t.text(), work: type, after: t.list(t.text()) };
   const migration = { name: "work", from, to: ({ names }) => ({ before: String(names), work: to(names), after: names }) };
   const clock = context.mock.method(Date, "now", () => 1e12);
   const laptop = open(schema, more, migration);
@@ -144,7 +143,7 @@ test("a week of random edits comes back as it was, and stays after a restart", a
 });
 
 test("the device that replaces a result reports the deletions in it, too", async (context) => {
-  const [team, laptop] = teamAndLaptop(context, FIELDS.wholeList);
+  const [team, laptop] = teamAndLaptop(context, FIELDS.list);
   team.root.work.remove(1);
   laptop.merge(team.encode());
   await sleep(0);
@@ -153,7 +152,7 @@ test("the device that replaces a result reports the deletions in it, too", async
 });
 
 test("a field that two users bring back at once has each item once, and keeps later ones", async (context) => {
-  const [team, laptop] = teamAndLaptop(context, FIELDS.wholeList);
+  const [team, laptop] = teamAndLaptop(context, FIELDS.list);
   team.root.work.remove(1);
   const expected = [...workOf(team), rowOf("later")];
   sync(laptop, team);
@@ -165,7 +164,7 @@ test("a field that two users bring back at once has each item once, and keeps la
 });
 
 test("a result that arrives with its removal gives no conflict", async (context) => {
-  const [team, laptop, reopen] = teamAndLaptop(context, FIELDS.wholeList);
+  const [team, laptop, reopen] = teamAndLaptop(context, FIELDS.list);
   const bystander = reopen(laptop);
   sync(laptop, team);
   bystander.merge(laptop.encode());
@@ -174,7 +173,7 @@ test("a result that arrives with its removal gives no conflict", async (context)
 });
 
 // The second migration had run again after the first one's result was replaced, and took the hidden note for carried over.
-for (const kind of ["wholeList", "tree"]) {
+for (const kind of ["list", "tree"]) {
   test(`an edit in a replaced ${kind} that a second migration reads is missed until it is dismissed`, async () => {
     for (const left of [[], ["milk"]]) {
       const [{ type, to, edits }, [stale], last] = [FIELDS[kind], oldData(), { lines: t.text() }];
@@ -205,7 +204,7 @@ const REMAINS = {
 for (const [remains, write] of Object.entries(REMAINS)) {
   test(`a second migration misses the deletions of an empty result, although ${remains} remains`, async (context) => {
     context.mock.method(Date, "now", () => 1e12);
-    const [old, into, last] = [open(from), { work: FIELDS.wholeList.type, label: t.text() }, { lines: t.text() }];
+    const [old, into, last] = [open(from), { work: FIELDS.list.type, label: t.text() }, { lines: t.text() }];
     const first = { name: "work", from, into, to: ({ names }) => ({ work: LIST.to(names) }) };
     const second = { name: "lines", from: into, to: ({ work }) => ({ lines: work.map(({ title }) => title).join() }) };
     old.assign({ names: ["milk", "Bob", "tea", "call", "shop", "walk"] });
@@ -224,7 +223,7 @@ for (const [remains, write] of Object.entries(REMAINS)) {
   });
 }
 
-for (const kind of ["wholeList", "list", "tree", "text"]) {
+for (const kind of ["list", "tree", "text"]) {
   test(`an undo of a deletion in a ${kind} doubles nothing, before or after the result is replaced`, async (context) => {
     const faults = [];
     for (const isAfter of [false, true]) {
@@ -243,11 +242,32 @@ for (const kind of ["wholeList", "list", "tree", "text"]) {
 }
 
 test("an item that a listener brings back at once is not taken for that of an undo", async (context) => {
-  const [team, laptop] = teamAndLaptop(context, FIELDS.wholeList);
+  const [team, laptop] = teamAndLaptop(context, FIELDS.list);
   laptop.merge(team.encode());
   team.root.work.at(0).note.insert(0, "<word>");
   team.onConflict((conflict) => team.writeAgain(conflict));
   sync(team, laptop);
   await sleep(0);
   assert.ok(hasWord(team, "<word>") && hasWord(laptop, "<word>"));
+});
+
+test("an edited row of a list that 90405b14 has migrated goes with its result, and is reported", async () => {
+  // The set of the names "milk" and "tea", and what that release has made of it, with the note "!" in the first row.
+  const names = Uint8Array.fromBase64("wQGfhxM6AxMoaeRKRykTtZL7AQACAA4BBW5hbWVzCoEIBG1pbGsDdGVh");
+  const migrated = Uint8Array.fromBase64(
+    [
+      "wQQAAAC3Z7Qt/QAATjF6XxvqAAABt2e0Lf0AAAIb6mLEkY+iW2ltzhJ9Fl9x4fyLH+SfhxM6AxMoaeRKRykTtZL7BAAEAAECAAIBAAMCAA4DCyRtaWdyYXRp",
+      "b25zCfEDAApEAQAAALdntC39AABOMXpfG+qfzaSqrzQIZc9Sz92Jd8sawaGfhxM6AxMoaeRKRykTtZL7AQACAAEAAgAIBAAAAAAAAAAJAko3ngmpnBSMBW5h",
+      "bWVzCvEHAAgEbWlsawN0ZWEEd29yaxEBAQECAgIFAAABAAMDAQEAAAACDgIEbm90ZRABAAEDAQICAgIAASEFdGl0bGUFAQEAkJAAAAEBAggEbWlsawN0ZWE=",
+    ].join(""),
+  );
+  const migration = { name: "work", from: { names: t.orSet() }, to: (old) => ({ work: old.names.map(rowOf) }) };
+  const [team, laptop] = [names, migrated].map((initial) => open({ work: t.list(row) }, initial, migration));
+  team.root.work.at(1).note.insert(0, "a week of notes");
+  const expected = workOf(team);
+  sync(team, laptop);
+  await sleep(0);
+
+  for (const doc of [team, laptop]) assert.deepEqual(workOf(doc), expected);
+  assert.ok(laptop.reports.some(({ written }) => JSON.stringify(written).includes("!")));
 });

@@ -24,6 +24,12 @@ fn arrange<V: Removable>(list: &mut Edit<'_, List<V>>, chance: &mut Chance, fill
         0 if len > 0 => list.remove(at..=at),
         1 | 2 if len > 0 => list.move_to(at, chance.below(len)),
         3..6 if len > 0 => fill(&mut list.at(at), chance),
+        // Lists mix new items with those of the last release.
+        6 => {
+            let index = chance.below(len + 1);
+            list.insert_edit_wins(index);
+            fill(&mut list.at(index), chance);
+        }
         _ => fill(&mut list.insert(chance.below(len + 1)), chance),
     }
 }

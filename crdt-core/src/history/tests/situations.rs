@@ -363,9 +363,9 @@ fn no_label_keeps_a_key_whose_increments_are_undone() {
 
 #[test]
 fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
-    use crate::{Causal, Counter, ReplicaId, WholeList, Writer};
+    use crate::{Causal, Counter, List, ReplicaId, Writer};
     let [mut a, mut b, mut c] = [1, 2, 3].map(|id| Writer::new(ReplicaId::from_u128(id)));
-    let mut list = Causal::<WholeList<Counter>>::new();
+    let mut list = Causal::<List<Counter>>::new();
     let mut history = History::new(9);
     let _ = list.edit(&mut b, |list| list.push().add(2));
     list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(10))).1.keep();
@@ -375,7 +375,7 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     let restores = [&mut b, &mut c].map(|writer| list.clone().edit(writer, |list| version.restore_into(list)).0);
     restores.into_iter().for_each(|delta| _ = list.merge(delta));
 
-    let values = |list: &WholeList<Counter>| list.iter().flatten().map(Counter::value).collect::<Vec<_>>();
+    let values = |list: &List<Counter>| list.iter().flatten().map(Counter::value).collect::<Vec<_>>();
     assert_eq!(values(&list), [12]);
     list.edit(&mut a, |list| history.undo(list)).1.keep();
     assert_eq!(values(&list), [2]);
@@ -383,10 +383,10 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
 
 #[test]
 fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_write_is_swept() {
-    use crate::{Causal, MvRegister, ReplicaId, WholeList, Writer};
+    use crate::{Causal, List, MvRegister, ReplicaId, Writer};
     for new in [Some(2u64), None] {
         let [mut a, mut b] = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
-        let mut of_a = Causal::<WholeList<MvRegister<u64>>>::new();
+        let mut of_a = Causal::<List<MvRegister<u64>>>::new();
         let mut history = History::new(9);
         let _ = of_a.edit(&mut a, |list| list.push().write(0u64));
         let mut of_b = of_a.clone();

@@ -1,14 +1,14 @@
 //! Lists.
 
 use crate::laws::op::{ListOp, position};
-use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
+use crate::laws::{EditWinsList, spec};
 use crate::{Dot, Edit, List, Removable};
 use std::prelude::rust_2024::*;
 
 impl<V: Enrolled + Removable> Enrolled for List<V> {
-    type Spec = spec::ItemsByAge<V::Spec>;
+    type Spec = spec::WholeItems<V::Spec>;
 
     /// That an item came is told beside what is in it.
     const SHARES_PATHS: bool = true;
@@ -51,5 +51,26 @@ impl<V: Enrolled + Removable> Enrolled for List<V> {
         let alike =
             |(one, other): (Option<&V>, Option<&V>)| V::looks_alike(one.unwrap_or(&nothing), other.unwrap_or(&nothing));
         one.ids().eq(other.ids()) && items.all(alike)
+    }
+}
+
+impl<V: Enrolled + Removable> Enrolled for EditWinsList<V> {
+    type Spec = spec::ItemsByAge<V::Spec>;
+
+    const SHARES_PATHS: bool = true;
+
+    fn perform(list: &mut Edit<'_, Self>, op: &ListOp<StoreOp<V>>) -> Result<(), Refused> {
+        match op {
+            ListOp::Insert(place, inner) => V::perform(&mut list.insert(position(*place, list.len())), inner),
+            _ => List::<V>::perform(&mut list.items(), op),
+        }
+    }
+
+    fn read(&self) -> Vec<StoreValue<V>> {
+        Enrolled::read(&**self)
+    }
+
+    fn looks_alike(one: &Self, other: &Self) -> bool {
+        List::looks_alike(one, other)
     }
 }

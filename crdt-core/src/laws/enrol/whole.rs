@@ -1,33 +1,12 @@
-//! Whole lists and maps.
+//! Whole maps.
 
-use crate::laws::op::{Few, ListOp, MapOp, position, probes};
+use crate::laws::op::{Few, MapOp, probes};
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
-use crate::{Edit, Element, List, Removable, WholeList, WholeMap};
+use crate::{Edit, Element, Removable, WholeMap};
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
-
-impl<V: Enrolled + Removable> Enrolled for WholeList<V> {
-    type Spec = spec::WholeItems<V::Spec>;
-
-    const SHARES_PATHS: bool = true;
-
-    fn perform(list: &mut Edit<'_, Self>, op: &ListOp<StoreOp<V>>) -> Result<(), Refused> {
-        match op {
-            ListOp::Insert(place, inner) => V::perform(&mut list.insert(position(*place, list.len())), inner),
-            _ => List::<V>::perform(&mut list.inside((), |list, ()| Some(&**list), |(), entry| entry), op),
-        }
-    }
-
-    fn read(&self) -> Vec<StoreValue<V>> {
-        Enrolled::read(&**self)
-    }
-
-    fn looks_alike(one: &Self, other: &Self) -> bool {
-        List::looks_alike(one, other)
-    }
-}
 
 impl<K: Element + Few, V: Enrolled + Removable> Enrolled for WholeMap<K, V> {
     type Spec = spec::WholeValues<K, V::Spec>;

@@ -1,7 +1,7 @@
 //! Specifies what a reader of JSON should see. An *event* is one edit, and a *view* the events that a replica knows. An
 //! item is named by the writer and the number of the event that inserted it.
 //!
-//! As for whole lists, this does not cover JSON inside an `OrMap` or a `List`.
+//! As for lists, this does not cover JSON inside an `OrMap`.
 //!
 //! An *effect* is an event with its path resolved to a *place*, as its writer saw the data. *Remains* are the keys or
 //! items of a removed container that the removal had not seen. A later edit nearby may *sweep* them away.

@@ -1,6 +1,6 @@
 //! Lists and maps whose items are there whole, or not at all. An item has the number of the event that inserted it.
 //!
-//! These do not cover such a type inside an `OrMap` or a `List`. There an edit of a removed item keeps the outer key or item.
+//! These do not cover such a type inside an `OrMap`. There an edit of a removed item keeps the outer key.
 
 use super::Specification;
 use crate::laws::execution::{EventId, View};

@@ -7,7 +7,7 @@ use crate::Kind;
 use crate::data::shape::Type;
 
 const KIND_BITS: u8 = 0x1f;
-/// On a list or a map: its items are whole.
+/// On a map: its values are whole.
 const WHOLE: u8 = 0x20;
 /// On a register: it is a value of JSON. On the container of rows: it is an object or an array.
 const JSON: u8 = 0x40;
@@ -38,7 +38,7 @@ impl Tag {
     /// A map whose values are not whole. The content of an item has this tag, too.
     pub const MAP: Self = Self(Kind::OrMap as u8);
     pub(crate) const OBJECT: Self = Self(Kind::OrMap as u8 | JSON);
-    pub(crate) const ARRAY: Self = Self(Kind::List as u8 | WHOLE | JSON);
+    pub(crate) const ARRAY: Self = Self(Kind::List as u8 | JSON);
 
     /// Returns the tag of a type, unless that has no rows.
     #[inline]
@@ -47,7 +47,6 @@ impl Tag {
         let tag = match of {
             Type::Any => return None,
             Type::Of(kind) => Self(kind as u8),
-            Type::WholeList => Self(Kind::List as u8 | WHOLE),
             Type::WholeMap => Self(Kind::OrMap as u8 | WHOLE),
             Type::Json | Type::WholeJson => Self::MAP,
         };
@@ -71,7 +70,6 @@ impl Tag {
     #[must_use]
     pub fn container(self) -> Type {
         match self.kind() {
-            Some(Kind::List) if self.is_whole() => Type::WholeList,
             Some(Kind::OrMap) if self.is_whole() => Type::WholeMap,
             kind => kind.map_or(Type::Any, Type::Of),
         }
@@ -83,7 +81,7 @@ impl Tag {
         matches!(self.kind(), Some(Kind::List | Kind::Tree))
     }
 
-    /// Returns whether it is a list or a map of whole items.
+    /// Returns whether it is a map of whole values.
     #[must_use]
     pub fn is_whole(self) -> bool {
         self.0 & WHOLE != 0

@@ -23,7 +23,7 @@ use crate::collections::sort::Sort as _;
 use crate::data::shape::Type;
 use crate::state::patch::{Op, UNFIT, Writing, Written};
 use crate::state::rows::{RowWriter, Rows, Tag, Times};
-use crate::types::list::{ItemEntry, Rule};
+use crate::types::list::ItemEntry;
 use crate::types::record::{NodeEntry, Slot};
 use crate::types::sequence::Name;
 use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Kind, Step, Value};
@@ -223,7 +223,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
 
     /// Inserts an item with a value at an index of the array's list, and returns its id.
     fn insert(&mut self, index: usize, value: &Value) -> Dot {
-        let name = self.list().insert_item(index, Rule::Whole);
+        let name = self.list().insert_item(index);
         let id = name.id();
         self.route.push(Hop::Item(name));
 
@@ -247,7 +247,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
             }
 
             let (content, rest) = left.split_first().ok_or(UNFIT)?;
-            let name = self.list().insert_item(index, Rule::Whole);
+            let name = self.list().insert_item(index);
             self.fill_item(name, &content, times)?;
 
             left = rest;

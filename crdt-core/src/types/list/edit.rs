@@ -91,13 +91,25 @@ impl<M: Removable> Edit<'_, Items<M>> {
     }
 
     /// The name of an item that was inserted just now.
-    pub(crate) fn insert_item(&mut self, index: usize, rule: Rule) -> Name {
+    pub(crate) fn insert_item(&mut self, index: usize) -> Name {
         let len = self.len();
         if index > len {
             self.refuse(EditError::OutOfBounds { at: index, len });
             return self.nowhere();
         }
-        self.put_before(index, None, rule)
+        self.put_before(index, None, Rule::Whole)
+    }
+
+    /// Inserts an empty item as release `90405b14` did, for tests of stored items. It has the rule of its neighbours, and
+    /// in an empty list the one by which an edit brings it back.
+    #[cfg(feature = "laws")]
+    #[doc(hidden)]
+    pub fn insert_edit_wins(&mut self, index: usize) {
+        let len = self.len();
+        if index > len {
+            return self.refuse(EditError::OutOfBounds { at: index, len });
+        }
+        self.put_before(index, None, Rule::EditWins);
     }
 
     pub(crate) fn name_at(&mut self, index: usize) -> Name {
@@ -148,14 +160,16 @@ impl<M: Removable> Edit<'_, Items<M>> {
             None => Sequence::with_seed(0).branch_at(0, next, 1),
         };
 
-        // The first item of a whole list needs a branch with its rule. Later items hang on that, and inherit the rule.
-        let is_first = rule.is_whole() && self.is_empty() && Rule::of(&branch) != rule;
+        // The first whole item needs a branch with its rule. Later items hang on that, and inherit the rule. Such a
+        // branch stands behind all items of the other rule, so it also serves to append to those without a move.
+        let follows_other_rule = index == self.len() && Rule::of(&branch) == Rule::EditWins;
+        let is_first = rule.is_whole() && Rule::of(&branch) != rule && (self.is_empty() || follows_other_rule);
         (if is_first { rule.branch(next) } else { branch }, misplaced)
     }
 
     fn insert_into(&mut self, branch: &Branch, rule: Rule) -> Name {
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
-        // Among the items of a plain list there is no name for a whole one. So it is named elsewhere, and moved here.
+        // Among items of the other rule there is no name for a whole one. So it is named elsewhere, and moved here.
         let elsewhere = (rule.is_whole() && Rule::of(branch) != rule).then(|| rule.branch(next));
         let item = Name::new(elsewhere.as_ref().unwrap_or(branch), next);
         self.put(ItemEntry { item: item.clone(), what: What::Inserted });
@@ -227,7 +241,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// The entry that keeps an item there, if it is gone.
-    pub(super) fn keep(list: Option<&Self>, item: &Name) -> Option<ItemEntry<M::Entry>> {
+    pub(crate) fn keep(list: Option<&Self>, item: &Name) -> Option<ItemEntry<M::Entry>> {
         (!Self::has(list, item)).then(|| ItemEntry { item: item.clone(), what: What::Kept })
     }
 }

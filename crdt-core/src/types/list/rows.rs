@@ -13,7 +13,7 @@ use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::{Item, Items};
 use super::rule::Rule;
 use crate::state::patch::Written;
-use crate::state::rows::{RowReader, Rows, Tag, Times};
+use crate::state::rows::{RowReader, Rows, Times};
 use crate::types::sequence::{Branch, Name, NewElements, Sequence};
 use crate::{DotRun, DotStore, Edit, Removable};
 
@@ -22,11 +22,6 @@ type Visit<'v, M> = &'v mut dyn FnMut(DotRun, <Items<M> as DotStore>::Place);
 /// Goes to the content of the next item. Returns false if there is none.
 type NextItem<'n> = &'n mut dyn FnMut(&mut RowReader<'_>) -> bool;
 
-/// Returns the rule for the items of a list whose rows have this tag.
-fn rule_of(tag: Tag) -> Rule {
-    if tag.is_whole() { Rule::Whole } else { Rule::EditWins }
-}
-
 impl<M: Removable> Edit<'_, Items<M>> {
     /// Inserts rows before the item at `index`, which may be the length. Returns the id of the first one.
     ///
@@ -34,13 +29,12 @@ impl<M: Removable> Edit<'_, Items<M>> {
     pub(crate) fn insert_rows(&mut self, index: usize, rows: &Rows, times: Times) -> Written {
         let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
         let first = fill.dots.first();
-        let rule = rule_of(rows.tag());
 
         // Decline if neighbours would have to move because the sequence is nested too deeply there, if the branch would
         // not make the items whole, or if it cannot take all their dots. The caller falls back to single inserts, which
         // can change the branch or move neighbours.
-        let (branch, misplaced) = self.branch_for(index, first, rule);
-        let has_rule = !rule.is_whole() || Rule::of(&branch) == rule;
+        let (branch, misplaced) = self.branch_for(index, first, Rule::Whole);
+        let has_rule = Rule::of(&branch) == Rule::Whole;
         let lacks_room = || rows.count() > 1 && !Sequence::has_room(&branch, fill.dots.last());
         if !misplaced.is_empty() || !has_rule || lacks_room() {
             return Ok(None);
@@ -61,8 +55,8 @@ impl<M: Removable> Items<M> {
         first: Option<&ItemEntry<M::Entry>>,
         visit: Visit<'_, M>,
     ) -> Option<()> {
-        // A new branch carries the rule of the rows. Each item begins with a null, which is skipped.
-        let branch = first.map_or_else(|| rule_of(row.tag()).branch(row.next_dot()), |first| first.item.branch.clone());
+        // Each item begins with a null, which is skipped.
+        let branch = first.map_or_else(|| Rule::Whole.branch(row.next_dot()), |first| first.item.branch.clone());
         self.add_items(branch, row, &mut |row| row.has_more() && row.skip_null(), visit)
     }
 

@@ -18,9 +18,9 @@ use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable};
 /// The numbers are part of the format.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
-    /// An item of a [`List`](crate::List).
+    /// An item that a list of release `90405b14` or earlier has inserted. Any data in it keeps it there.
     EditWins = 0,
-    /// An item of a [`WholeList`](crate::WholeList).
+    /// An item of a [`List`](crate::List), or of an array of JSON.
     Whole = 1,
     /// A value of a [`WholeMap`](crate::WholeMap). Each key has a list of those that were inserted concurrently. They are
     /// whole, too. A reader sees the last one in place of that list.
@@ -55,9 +55,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// Whether the first item is whole, if there is one.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_whole(&self) -> Option<bool> {
+    pub(crate) fn is_whole(&self) -> Option<bool> {
         self.slots_from(0).next().map(|slot| self.rule_of(slot).is_whole())
     }
 

@@ -67,7 +67,9 @@ fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) ->
     let mut expected: Vec<Dot> = state.ids().collect();
     let choice = chance.below(12);
     let (delta, ()) = state.edit(writer, |list| match choice {
-        0..4 => list.insert(index).add(1 + chance.below(3) as i64),
+        // Lists mix new items with those of the last release.
+        0 => list.insert_edit_wins(index),
+        1..4 => list.insert(index).add(1 + chance.below(3) as i64),
         4 => drop(list.push()),
         5 | 6 if index < len => list.at(index).add(5),
         7 if index < len => {
@@ -294,7 +296,7 @@ fn a_document_refuses_items_with_other_names() {
     let [mut alice] = writers();
     let mut list = Causal::<Items<OrMap<String, Counter>>>::new();
     let _ = list.edit(&mut alice, |list| {
-        let item = list.insert_item(0, Rule::EditWins);
+        let item = list.insert_item(0);
         list.inside(item, |list, item| list.named(item), ItemEntry::inside).entry("title").add(1);
     });
     assert!(Causal::<DocumentList>::decode(&list.encode()).is_err());
@@ -427,7 +429,7 @@ fn whole_steps_at(len: u32) -> u64 {
     let mut state = Causal::<Document>::new();
     let _ = state.edit(&mut me, |doc| {
         for key in 0..len {
-            doc.list("list").insert_whole(key as usize).counter(()).add(1);
+            doc.list("list").insert(key as usize).counter(()).add(1);
             doc.map("map").insert_whole(key).counter(()).add(1);
         }
     });

@@ -52,7 +52,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
 /// that a removal had not seen stay stored until a replica next inserts or removes any key. A value that lost against a
 /// concurrent one stays stored until its own key is inserted or removed.
 ///
-/// **Source** and **limit.** They are the same as for [`WholeList`](crate::WholeList).
+/// **Source** and **limit.** They are the same as for [`List`](crate::List).
 ///
 /// **Choose** [`OrMap`](crate::OrMap) if replicas that create the same key concurrently should share its value, as with
 /// word counts.

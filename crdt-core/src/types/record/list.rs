@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::document::{Name as Named, Nodes};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::Step;
-use crate::types::list::{ItemEntry, Items, Rule};
+use crate::types::list::{ItemEntry, Items};
 use crate::types::sequence::Name;
 use crate::{Dot, Edit, Element, Removable, Value};
 
@@ -99,13 +99,7 @@ impl Removable for DocumentItem {}
 impl Edit<'_, DocumentList> {
     /// Inserts an item before the one at `index`, or at the end if `index` is the length. Returns a cursor to fill it.
     pub fn insert(&mut self, index: usize) -> Edit<'_, DocumentItem> {
-        let name = self.insert_item(index, Rule::EditWins);
-        self.item(name)
-    }
-
-    /// Inserts an item as a [`WholeList`](crate::WholeList) does: no concurrent edit brings it back once it is removed.
-    pub fn insert_whole(&mut self, index: usize) -> Edit<'_, DocumentItem> {
-        let name = self.insert_item(index, Rule::Whole);
+        let name = self.insert_item(index);
         self.item(name)
     }
 

@@ -99,11 +99,7 @@ fn beyond(list: View<'_>, index: impl std::fmt::Display) -> Refusal {
 /// An edit with another type would make data that no page shows, or hide theirs.
 fn check_type(now: View<'_>, step: &Step) -> Done {
     const SAMPLES: usize = 32;
-    let is_whole = |it: &View<'_>| {
-        it.shape.of == Type::Of(Kind::List) && matches!(it.stored, Stored::List(list) if list.is_whole() == Some(true))
-    };
-    let other = now.survey(step, SAMPLES).mismatch().or(now.below(step).filter(is_whole).map(|_| Kind::List));
-    let name = match other {
+    let name = match now.survey(step, SAMPLES).mismatch() {
         None => return Ok(()),
         Some(Kind::OrMap) => "another map, a wholeMap or JSON".to_owned(),
         Some(kind) => format!("{kind:?}"),

@@ -35,8 +35,8 @@ pub(super) enum Type {
     Map(Box<Type>),
     WholeMap(Box<Type>),
     GrowMap(Box<Type>),
+    #[serde(alias = "wholeList")]
     List(Box<Type>),
-    WholeList(Box<Type>),
     Tree(Box<Type>),
     Struct(Fields),
 }
@@ -45,12 +45,9 @@ impl Type {
     pub(super) fn has_markdown(&self) -> bool {
         match self {
             Self::Struct(fields) => fields.values().any(Self::has_markdown),
-            Self::Map(item)
-            | Self::WholeMap(item)
-            | Self::GrowMap(item)
-            | Self::List(item)
-            | Self::WholeList(item)
-            | Self::Tree(item) => item.has_markdown(),
+            Self::Map(item) | Self::WholeMap(item) | Self::GrowMap(item) | Self::List(item) | Self::Tree(item) => {
+                item.has_markdown()
+            }
             other => matches!(other, Self::Markdown),
         }
     }
@@ -61,7 +58,7 @@ impl Type {
     /// `growMap`. Some types can't be removed, such as a grow-only counter. In such a place they give `None`, as no
     /// replica would decode that data.
     fn shape(&self, is_removed: bool) -> Option<Shape> {
-        use plain::Type::{Json, Of, WholeJson, WholeList, WholeMap};
+        use plain::Type::{Json, Of, WholeJson, WholeMap};
         let (of, item) = match self {
             Self::Struct(fields) => return record(fields, is_removed).ok(),
             Self::GCounter => (Of(Kind::GCounter), None),
@@ -84,7 +81,6 @@ impl Type {
             Self::WholeMap(item) => (WholeMap, Some(item)),
             Self::GrowMap(item) => (Of(Kind::GMap), Some(item)),
             Self::List(item) => (Of(Kind::List), Some(item)),
-            Self::WholeList(item) => (WholeList, Some(item)),
             Self::Tree(item) => (Of(Kind::Tree), Some(item)),
         };
 

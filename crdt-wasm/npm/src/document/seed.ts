@@ -41,7 +41,7 @@ export function createSeed<const S extends Schema>(schema: S, data: Data<S>): By
 
 /** Fields of the root and keys of whole maps are parts. A key is apart from its value, so seeds share it even if their values differ. */
 function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
-  const { fields, kind, whole } = at.type;
+  const { fields, whole } = at.type;
   const fieldIn = (root: Base<unknown>) => at.path.reduce((field: Base<unknown>, name) => field.child(name as Key), root);
   const assigning = (some: unknown): Part[] => [{ write: (root) => fieldIn(root).assign(some), inside: [] }];
   if (data === undefined) return assigning(data);
@@ -50,7 +50,7 @@ function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
     const isField = (name: Key, value: unknown) => Object.hasOwn(fields, name) && value !== undefined;
     return [...at.entries(data)].flatMap(([name, value]) => (isField(name, value) ? partsOf(at.below(name, fields[name]), value, room) : assigning({ [name]: value })));
   }
-  const entries = kind === "map" && whole ? at.entries(data) : undefined;
+  const entries = whole ? at.entries(data) : undefined;
   if (!entries || entries.size > room) return assigning(data);
   return [...entries].filter(([, value]) => value !== undefined).map(([key, value]) => ({
     write: (root) => (fieldIn(root) as WholeMap<unknown, unknown, Key>).set(key),

@@ -18,7 +18,7 @@ declare const AbortController: new () => { readonly signal: Signal; abort(): voi
 export const CATALOG_ID = "$documents";
 
 /** Each item is the edit of a report that is too large for one value, in pieces. */
-const pieces = t.wholeList(t.list(t.lwwRegister<Bytes>()));
+const pieces = t.list(t.list(t.lwwRegister<Bytes>()));
 
 const schema = {
   known: t.orSet<string>(),

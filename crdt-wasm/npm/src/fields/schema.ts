@@ -72,7 +72,7 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   readonly fields?: Schema;
   /** @internal */
   readonly red?: boolean;
-  /** @internal Whether removing an item of this list or map wins over editing it. */
+  /** @internal Whether removing an item of this map wins over editing it. */
   readonly whole?: boolean;
   /** @internal */
   readonly idKey?: string | undefined;
@@ -148,7 +148,7 @@ export interface FieldOptions {
   key?: string;
 }
 
-/** Options of whole lists, and of the arrays in JSON. */
+/** Options of lists, and of the arrays in JSON. */
 export interface ListOptions extends FieldOptions {
   /** The name of a field by which `assign` recognises items. Without it, `assign` goes by their content. */
   idKey?: string;
@@ -199,6 +199,9 @@ function type<F, S, R extends Removable | Fixed>(
   return Object.freeze({ kind, ...options, ...inside });
 }
 
+const list = <T extends ItemType>(item: T, options?: ListOptions) =>
+  type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item });
+
 /** Containers nest at most this deep. */
 const DEPTH_MAX = 24;
 
@@ -238,7 +241,7 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   if (field.idKey !== undefined && field.item?.fields && !Object.hasOwn(field.item.fields, field.idKey)) {
     throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" must name a field of the items`);
   }
-  if ((field.item || field.whole || field.kind === "tree") && typeof field.item?.kind !== "string") {
+  if ((field.item || field.whole || hasItems) && typeof field.item?.kind !== "string") {
     throw new CrdtError("SCHEMA", `"${name}": its items need a field type, such as t.struct({ … })`);
   }
   if (field.item) checkType(name, field.item, inMap || field.kind === "map" || hasItems, depth + 1);
@@ -319,13 +322,15 @@ export const t = {
   richText: (options?: FieldOptions) => type<RichTextField, readonly Block[], Removable>("richText", options),
 
   /**
-   * A list of fields, in which a removed item stays removed, even if it is edited at the same time.
+   * A list of fields. A removed item stays removed, even if it is edited at the same time. That edit is reported as a conflict.
    *
    * Each item has an `id` that never changes. Items can be moved. If an item is moved in two places at the same time, it ends in one of
-   * them. A {@link t.list} can become a `t.wholeList` once all browser clients have a release with this type. Existing items keep the old rule.
+   * them.
    */
-  wholeList: <T extends ItemType>(item: T, options?: ListOptions) =>
-    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),
+  list,
+
+  /** A second name of {@link t.list}. */
+  wholeList: list,
 
   /**
    * A map with a field under each key, in which a removed key stays removed, even if its field is edited at the same time.
@@ -353,14 +358,6 @@ export const t = {
    */
   tree: <T extends ItemType>(item: T, options?: FieldOptions) =>
     type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
-
-  /**
-   * A removed item can come back, with only what a concurrent edit wrote: prefer {@link t.wholeList}.
-   *
-   * In all else this list is like that one. Use it if no edit of an item may be lost.
-   */
-  list: <T extends ItemType>(item: T, options?: FieldOptions) =>
-    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item }),
 
   /**
    * A removed key can come back, with only what a concurrent edit wrote: for objects by id, prefer {@link t.wholeMap}.

@@ -60,7 +60,7 @@ const docWith = (fields) => ({
 });
 const RICH = docWith("body: t.richText()");
 const BOARD = web("frameworks.md", "function Board");
-const CARDS = docWith("cards: t.wholeList(t.struct({ title: t.lwwRegister(), column: t.lwwRegister() }))");
+const CARDS = docWith("cards: t.list(t.struct({ title: t.lwwRegister(), column: t.lwwRegister() }))");
 const MODULES = {
   ...docWith("body: t.text()"),
   "./schema": 'import { t } from "crdt-wasm"; export const schema = { body: t.text() };',
@@ -91,7 +91,7 @@ export const SAMPLES = [
     result: "Hello",
   }),
   sample(web("documents.md", "attachments"), {
-    modules: docWith("attachments: t.wholeList(t.struct({ address: t.lwwRegister(), name: t.lwwRegister() }))"),
+    modules: docWith("attachments: t.list(t.struct({ address: t.lwwRegister(), name: t.lwwRegister() }))"),
     before: `${DOC} serve("/files/"); const file = new File(["tea"], "list.txt");`,
     after: "window.result = [requests, doc.snapshot().attachments.map((item) => [item.name, item.address === address])];",
     result: [["PUT"], [["list.txt", true]]],

@@ -33,7 +33,7 @@ export class Same {
 export function shapeOf(root: AnyType): Bytes {
   const to = new Writer(BYTES_MAX);
   const write = ({ kind, whole, json, keys, red, idKey, item, fields }: AnyType): void => {
-    to.byte(json ? (json === "whole" ? 0x83 : 0x82) : whole ? (kind === "map" ? 0x81 : 0x80) : KINDS[kind]);
+    to.byte(json ? (json === "whole" ? 0x82 : 0x81) : whole ? 0x80 : KINDS[kind]);
     to.byte(Number(keys === "number"));
     to.byte(Number(red ?? false));
     to.raw(encodeValue(idKey === undefined ? null : (item?.fields?.[idKey]?.key ?? idKey)));
