@@ -6,8 +6,8 @@ use std::io::{self, Write as _};
 
 use crdt_core::plain;
 use crdt_core::{
-    Causal, Counter, EwFlag, Json, LwwMap, LwwRegister, OrMap, OrSet, ReplicaId, Text, Timestamp, Tree, Value,
-    WholeJson, WholeList, WholeMap, Writer,
+    Causal, Counter, EwFlag, Json, List, LwwMap, LwwRegister, OrMap, OrSet, ReplicaId, Text, Timestamp, Tree, Value,
+    WholeJson, WholeMap, Writer,
 };
 
 crdt_core::fields! {
@@ -16,7 +16,7 @@ crdt_core::fields! {
 
 crdt_core::fields! {
     struct Board {
-        columns: WholeMap<String, WholeList<Card>>,
+        columns: WholeMap<String, List<Card>>,
         pages: Tree<Text>,
         votes: OrMap<String, Counter>,
         names: LwwMap<String, Value>,

@@ -10,7 +10,7 @@ export interface Voters {
 
 const schema = {
   // A list, because the id of an item names the record that wrote it.
-  claims: t.red(t.wholeList(t.struct({ name: t.lwwRegister<string>(), owner: t.lwwRegister<string>() }))),
+  claims: t.red(t.list(t.struct({ name: t.lwwRegister<string>(), owner: t.lwwRegister<string>() }))),
   /** What each account has gained or lost since it was opened. */
   gains: t.red(t.map(t.counter())),
   likes: t.gCounter(),

@@ -28,8 +28,8 @@ function sumOf<T>(all: readonly T[], count: (each: T) => number): number {
 
 export function ourBoard(): Board {
   const [x, y] = [t.lwwRegister<number>(), t.lwwRegister<number>()];
-  const shape = t.struct({ x, y, label: t.text(), tags: t.wholeList(t.lwwRegister<string>()) });
-  const doc = createDoc({ schema: { shapes: t.wholeList(shape) }, documentId: "board" });
+  const shape = t.struct({ x, y, label: t.text(), tags: t.list(t.lwwRegister<string>()) });
+  const doc = createDoc({ schema: { shapes: t.list(shape) }, documentId: "board" });
   const [{ shapes }, history] = [doc.root, doc.undo({ captureMs: Infinity })];
   return {
     fill: (all) => shapes.assign(all),

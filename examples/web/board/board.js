@@ -5,7 +5,7 @@ export const COLUMNS = ["To do", "Doing", "Done"];
 
 // All cards are in one list. With a list for each column, a move would remove the card and insert a copy: two moves, two copies.
 export const board = await openDoc({
-  schema: { cards: t.wholeList(t.struct({ title: t.lwwRegister(), column: t.lwwRegister() })) },
+  schema: { cards: t.list(t.struct({ title: t.lwwRegister(), column: t.lwwRegister() })) },
   documentId: "a shared board",
   store: indexedDb(),
   tabs: false, // the page links its tabs itself, so that its switch can cut them off

@@ -21,12 +21,12 @@ export const workspaceSchema = {
 /** `isSettled` says that somebody has resolved the thread with this message in view. */
 const message = t.struct({ author: string(), text: string(), time: t.lwwRegister({ check: isTime }), isSettled: t.ewFlag() });
 /** `key` is the id of its mark in the body. */
-const thread = t.struct({ key: string(), quote: string(), isResolved: t.ewFlag(), messages: t.wholeList(message) });
+const thread = t.struct({ key: string(), quote: string(), isResolved: t.ewFlag(), messages: t.list(message) });
 const card = t.struct({ title: t.text(), notes: t.text(), isColumn: t.ewFlag(), binnedWith });
 
 export const pageSchema = {
   body: t.richText(),
-  threads: t.wholeList(thread),
+  threads: t.list(thread),
   /** Columns at the root, and cards below them. */
   board: t.tree(card),
 };
