@@ -31,8 +31,10 @@ function publicMembers(object) {
   return [...names.filter((name) => name !== "constructor"), ...publicMembers(prototype)];
 }
 
+const SECOND_NAMES = ["wholeList"];
+
 test("the table has every type, and every public member of its field", () => {
-  assert.deepEqual([...Object.keys(TABLE), ...MODIFIERS].sort(), Object.keys(t).sort());
+  assert.deepEqual([...Object.keys(TABLE), ...MODIFIERS, ...SECOND_NAMES].sort(), Object.keys(t).sort());
   for (const [name, { type, operations }] of rows) {
     const members = publicMembers(createDoc({ schema: { field: type } }).root.field);
     assert.deepEqual(new Set(Object.keys(operations).map((operation) => operation.split(" ")[0])), new Set(members), `t.${name} has ${members}`);

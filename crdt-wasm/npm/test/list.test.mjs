@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { createDoc, t } from "crdt-wasm";
 import { SEED } from "./chance.mjs";
 import { seam } from "../dist/ffi/wasm.js";
-import { hex, meet } from "./help.mjs";
+import { hex, meet, sleep } from "./help.mjs";
 
 const schema = { todo: t.list(t.struct({ title: t.lwwRegister(), done: t.ewFlag(), tags: t.map(t.ewFlag()) })), lines: t.map(t.list(t.text())) };
 const make = () => createDoc({ schema, documentId: "a list" });
@@ -34,6 +34,44 @@ test("items are put in, found, moved and removed, by index or id", () => {
   assert.throws(() => createDoc({ schema: { x: t.list(t.struct({ id: t.text() })) } }), { code: "SCHEMA" });
   todo.clear();
   assert.deepEqual([todo.length, todo.snapshot()], [0, []]);
+});
+
+test("several items are inserted and removed as one edit and one step of undo", () => {
+  const doc = make();
+  const { todo } = doc.root;
+  fill(doc, "a e");
+  const history = doc.undo({ captureMs: 0 });
+  let batches = 0;
+  doc.onChange(() => batches++);
+
+  const added = todo.insertAll(1, [{ title: "b" }, { title: "c", done: true }, { title: "d" }]);
+  assert.deepEqual([titles(doc), batches], ["a b c d e", 1]);
+  assert.deepEqual(added.map(({ id }) => id), todo.ids().slice(1, 4));
+  assert.equal(todo.remove(2, 3), true);
+  assert.deepEqual([titles(doc), batches], ["a b", 2]);
+
+  history.undo();
+  assert.equal(titles(doc), "a b c d e");
+  history.undo();
+  assert.equal(titles(doc), "a e");
+  todo.ids().forEach(todo.remove, todo);
+  assert.equal(todo.length, 0);
+});
+
+test("an empty or a refused range changes nothing", () => {
+  const doc = make();
+  const { todo } = doc.root;
+  fill(doc, "a b");
+  const before = hex(doc.encode());
+  assert.deepEqual([todo.remove(2, 0), todo.insertAll(2, [])], [false, []]);
+  for (const wrong of [() => todo.remove(1, 2), () => todo.remove(0, -1), () => todo.remove(0, 1.5), () => todo.remove(3, 0), () => todo.insertAll(3, [])]) {
+    assert.throws(wrong, { code: "OUT_OF_RANGE" }, String(wrong));
+  }
+  for (const items of [{ title: "c" }, [{ title: "c" }, { title: new Date() }], [{ title: "c" }, undefined]]) {
+    assert.throws(() => todo.insertAll(1, items), { code: "BAD_VALUE" });
+  }
+  assert.throws(() => todo.insertAll(1, [{ title: "c" }, { title: "x".repeat(1 << 20) }]), { code: "TOO_LARGE" });
+  assert.equal(hex(doc.encode()), before);
 });
 
 test("what does not change stays the same object, and each change is told once", () => {
@@ -73,8 +111,10 @@ test("what does not change stays the same object, and each change is told once",
   assert.equal(b.snapshot().todo.length, b.root.todo.length);
 });
 
-test("who edits at the same time agrees on the order, and no edit is lost", () => {
+test("who edits at the same time agrees on the order, and an edit that a removal hides is reported", async () => {
   const [a, b] = [make(), make()];
+  const reports = [];
+  b.onConflict(({ kind, path, written }) => kind === "removed" && reports.push([kind, path, written]));
   fill(a, "a b c d");
   meet(a, b);
   const [first, second] = a.root.todo.ids();
@@ -85,10 +125,12 @@ test("who edits at the same time agrees on the order, and no edit is lost", () =
   a.root.lines.get("k").push((line) => line.insert(0, "left"));
   b.root.lines.get("k").push((line) => line.insert(0, "right"));
   meet(a, b);
+  await sleep(0);
   assert.equal(hex(a.encode()), hex(b.encode()));
   assert.deepEqual(a.snapshot(), b.snapshot());
   assert.equal(a.root.todo.ids().filter((id) => id === first).length, 1);
-  assert.deepEqual(a.root.todo.get(second).snapshot(), { title: undefined, done: true, tags: {} });
+  assert.equal(a.root.todo.indexOf(second), -1);
+  assert.deepEqual(reports, [["removed", ["todo", second, "done"], true]]);
   assert.deepEqual(a.snapshot().lines.k.toSorted(), ["left", "right"]);
 });
 
