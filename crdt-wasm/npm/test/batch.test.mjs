@@ -123,3 +123,32 @@ test("frames that arrive together are one batch, whose list steps and splices ap
   assert.deepEqual(ids, [0, 1, 2].map((index) => todo.at(index).id));
   assert.deepEqual(splices, [[{ insert: "Buy milk" }]]);
 });
+
+test("a listener of one field gets the changes at and below it, and no batch without any", () => {
+  const row = t.struct({ title: t.text(), cells: t.lwwMap(), style: t.json() });
+  const [here, there] = [0, 1].map(() => createDoc({ schema: { rows: t.list(row), row: t.pnCounter() }, documentId: "a sheet" }));
+  const [first, second] = [here.root.rows.push({}), here.root.rows.push({})];
+  meet(here, there);
+  const listen = (field) => {
+    const heard = [];
+    const end = here.onChange(field, ({ changes, origin, local }) => heard.push({ paths: changes.map(({ path }) => path), origin, local }));
+    return { heard, end };
+  };
+  const [ofRows, ofFirst, ofCells] = [here.root.rows, first, first.cells].map(listen);
+
+  here.root.row.increment();
+  const type = () => [first, second].forEach(({ title }) => title.insert(0, "Tea"));
+  here.edit(type, { origin: "keys" });
+  there.root.rows.at(0).cells.set("A", 1);
+  there.root.rows.at(0).style.setIn(["bold"], true);
+  here.merge(there.encode(), { origin: "there" });
+  ofFirst.end();
+  first.title.insert(0, "Green ");
+
+  const [title, cell, style] = [first.title.path, [...first.cells.path, "A"], first.style.path];
+  const remote = { origin: "there", local: false };
+  assert.deepEqual(ofCells.heard, [{ paths: [cell], ...remote }]);
+  assert.deepEqual(ofFirst.heard, [{ paths: [title], origin: "keys", local: true }, { paths: [cell, [...style, "bold"], style], ...remote }]);
+  assert.deepEqual(ofRows.heard.map(({ paths }) => paths.length), [2, 3, 1]);
+  assert.throws(() => here.onChange("rows", () => {}), { code: "BAD_VALUE" });
+});

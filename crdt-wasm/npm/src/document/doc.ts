@@ -316,8 +316,22 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * listener reads the keys of all maps.
    * @returns a function that removes the listener.
    */
-  onChange(listener: (batch: Batch) => void): () => void {
-    return this.inside.core.onChange(listener);
+  onChange(listener: (batch: Batch) => void): () => void;
+  /**
+   * Calls a function with the changes of one field and of all below it, after each batch that has some. Their paths begin at the root.
+   * @returns a function that removes the listener.
+   */
+  onChange(field: Pick<Field<unknown>, "path">, listener: (batch: Batch) => void): () => void;
+  onChange(first: Pick<Field<unknown>, "path"> | ((batch: Batch) => void), listener?: (batch: Batch) => void): () => void {
+    if (typeof first === "function") return this.inside.core.onChange(first);
+    if (!Array.isArray(first?.path) || typeof listener !== "function") throw new CrdtError("BAD_VALUE", "expected a listener, or a field and a listener");
+
+    return this.inside.core.onChange(({ changes: all, origin, local }) => {
+      // The path is read each time, as an item gets another id if its edits are reissued.
+      const { path } = first;
+      const changes = all.filter((change) => path.every((step, depth) => step === change.path[depth]));
+      if (changes.length > 0) listener({ changes, origin, local });
+    });
   }
 
   /**
