@@ -34,6 +34,7 @@
 //! ```text
 //! survey.rs      detects stored data of other types than the shape has
 //! plan.rs        finds the edits that turn stored data into the caller's data
+//! form.rs        the base of a form, which follows its saves
 //! report.rs      reports the edits that a form has dropped or overwritten; `parts.rs` for rich text
 //! structs.rs     serde types; `json.rs` for JSON
 //! base.rs        reduces a snapshot to what a serde type shows of it
@@ -47,6 +48,7 @@
 
 #[cfg(feature = "serde")]
 mod base;
+mod form;
 #[cfg(feature = "serde")]
 pub(crate) mod item_ids;
 #[cfg(feature = "json")]
@@ -86,13 +88,14 @@ pub use crate::types::json::array::packed_id;
 pub use crate::types::json::overwrite::JsonScalar;
 #[doc(hidden)]
 pub use crate::types::view::{Stored, View};
+pub use form::Base;
 #[cfg(feature = "json")]
 pub use json::{assign_json, to_json};
 #[doc(hidden)]
-pub use plan::{Loss, Planner};
+pub use plan::{Loss, Pairing, Planner};
 #[cfg(feature = "serde")]
 #[doc(hidden)]
-pub use structs::assign_rows;
+pub use structs::{assign_rows, save_rows};
 #[cfg(feature = "serde")]
 pub use structs::{assign_serde, assign_serde_from, read_as};
 #[doc(hidden)]
@@ -128,17 +131,19 @@ pub fn assign<'a, S: DotStore>(
 }
 
 /// Like [`assign`], for data that was made from an earlier snapshot, as in a form. Edits since then stay,
-/// unless the data changes or removes the same place. Use [`Shape::assign_reporting`] to learn of those.
+/// unless the data changes or removes the same place. Those are returned as [conflicts](Shape::assign_reporting).
+///
+/// The base then holds this data, so the form can be saved again.
 ///
 /// # Errors
 /// As [`assign`].
 pub fn assign_from<'a, S: DotStore>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,
-    base: &Snapshot,
+    base: &mut Base,
     data: impl Into<Snapshot>,
-) -> Result<(), PlainError> {
-    S::plain_shape().assign(cursor, stamp, Some(base), data)
+) -> Result<Vec<Conflict>, PlainError> {
+    S::plain_shape().assign_reporting(cursor, stamp, Some(base), data)
 }
 
 /// For a [`Document`](crate::Document), which has no types of its own, for an earlier schema, or for an [`id_key`](Self::id_key).
@@ -160,7 +165,7 @@ impl Shape {
         &self,
         cursor: &mut impl AsMut<Edit<'a, S>>,
         stamp: Timestamp,
-        base: Option<&Snapshot>,
+        base: Option<&mut Base>,
         data: impl Into<Snapshot>,
     ) -> Result<(), PlainError> {
         self.assign_reporting(cursor, stamp, base, data).map(drop)
@@ -178,28 +183,19 @@ impl Shape {
         &self,
         cursor: &mut impl AsMut<Edit<'a, S>>,
         stamp: Timestamp,
-        base: Option<&Snapshot>,
+        base: Option<&mut Base>,
         data: impl Into<Snapshot>,
     ) -> Result<Vec<Conflict>, PlainError> {
         let data = data.into();
-        self.write(cursor.as_mut(), stamp, &|planner, view| match base {
-            Some(base) => planner.save(view, base, &data),
-            None => planner.assign(view, None, &data),
-        })
-    }
+        let edit = cursor.as_mut();
+        if let Some(base) = base {
+            return base.save(self, edit, stamp, &data, Planner::save);
+        }
 
-    /// Plans edits by calling `plan`, applies them, and returns the conflicts with edits since the base, if it had one.
-    fn write<S: DotStore>(
-        &self,
-        edit: &mut Edit<'_, S>,
-        stamp: Timestamp,
-        plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
-    ) -> Result<Vec<Conflict>, PlainError> {
-        let mut planner = self.run_planner(edit, plan)?;
-        let losses = core::mem::take(&mut planner.losses);
         // With `Witnessed`, a write to JSON also drops the hidden remains of containers whose removal this replica has
         // seen.
-        Ok(planner.finish().apply_reporting(losses, edit, self, stamp, Sweep::Witnessed)?)
+        let patch = self.plan(edit, &|planner, view| planner.assign(view, None, &data))?;
+        Ok(patch.apply_reporting(Vec::new(), edit, self, stamp, Sweep::Witnessed)?)
     }
 
     /// Plans edits by calling `plan`, and returns them without writing anything.

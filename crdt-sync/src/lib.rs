@@ -133,7 +133,9 @@ pub use metrics;
 #[doc(hidden)]
 pub mod prelude {
     #[doc(no_inline)]
-    pub use crate::drive::documents::{Doc, DocEvent, DocEvents, Documents, Origin, Removal, Status, Versions, seed};
+    pub use crate::drive::documents::{
+        Doc, DocEvent, DocEvents, DocSnapshot, Documents, Origin, Removal, Status, Versions, seed,
+    };
     #[doc(no_inline)]
     pub use crate::drive::{Error, ErrorKind, Presence, websocket::Endpoint};
     #[doc(no_inline)]

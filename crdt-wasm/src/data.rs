@@ -8,7 +8,7 @@
 //!   numbers the rich texts in both, and writes them itself.
 
 use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids, short_value};
-use crdt_sync::crdt_core::plain::{Keys, Op, Shape, Snapshot, Type, packed_id};
+use crdt_sync::crdt_core::plain::{Keys, Op, Pairing, Shape, Snapshot, Type, packed_id};
 use crdt_sync::crdt_core::{Dot, Kind, Path, Step, Value};
 
 use crate::change::write_step;
@@ -190,6 +190,21 @@ impl Out {
         let block = self.later();
         write(self);
         self.set_len(block);
+    }
+
+    /// Encodes the plan entry for a pairing: its rows, the indexes of the added ones, and the ids of the other items.
+    pub(crate) fn pairing(&mut self, pairing: &Pairing) {
+        self.planned(&pairing.path, &|out| {
+            out.u8(PlanOp::Pairing as u8);
+            out.u32(pairing.ids.len());
+            for (source, id) in pairing.sources.iter().zip(&pairing.ids) {
+                out.index(*source);
+                out.dot(*id);
+            }
+            out.u32(pairing.added.len());
+            pairing.added.iter().for_each(|row| out.u32(*row));
+            pairing.others.iter().for_each(|id| out.dot(*id));
+        });
     }
 
     /// Encodes a planned operation that JavaScript has to handle: data that was dropped because its item is gone, or a

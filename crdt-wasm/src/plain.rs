@@ -142,7 +142,12 @@ impl Doc {
         let planned = match (wish, &base) {
             (Wish::NewItem, _) => planner.fill(current, &next),
             (Wish::Assign, _) => planner.assign(current, base.as_ref(), &next),
-            (Wish::Save, Some(base)) => planner.save(current, base, &next),
+            (Wish::Save, Some(base)) => {
+                while !from.left().is_empty() {
+                    planner.own_items.insert(from.dot()?);
+                }
+                planner.save(current, base, &next)
+            }
             (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, current, names, &next),
             // These write the data of a loss again. `base` has what was shown there, and then the path.
             (Wish::Again | Wish::MoveAgain, Some(shown)) => planner.write_again(
@@ -162,15 +167,17 @@ impl Doc {
         }
 
         let losses = core::mem::take(&mut planner.losses);
+        let pairings = core::mem::take(&mut planner.pairings);
         let patch = planner.finish();
         if may_write && losses.is_empty() && is_one_run(&patch) {
-            return self.write_at_once(handle, patch, out);
+            self.write_at_once(handle, patch, out)?;
+        } else {
+            out.u8(Planned::Entries as u8);
+            losses.iter().for_each(|loss| self.write_loss(loss, out));
+            let plan = Plan::new(patch, (wish != Wish::NewItem).then_some(scope), self.plans.len(), out)?;
+            self.plans.extend(plan);
         }
-
-        out.u8(Planned::Entries as u8);
-        losses.iter().for_each(|loss| self.write_loss(loss, out));
-        let plan = Plan::new(patch, (wish != Wish::NewItem).then_some(scope), self.plans.len(), out)?;
-        self.plans.extend(plan);
+        pairings.iter().for_each(|pairing| out.pairing(pairing));
         Ok(())
     }
 }

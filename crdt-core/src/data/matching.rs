@@ -8,7 +8,7 @@
 //!
 //! 1. [`Matching::by_content`]: identity, id, equality, and values that no other item has.
 //! 2. [`Matching::by_resemblance`]: strings that were edited.
-//! 3. [`Matching::by_position`]: the same position between two items that stay.
+//! 3. [`Matching::by_position`]: the same position between two items that stay, unless the rows have nothing in common.
 //!
 //! Throughout, `was` is an index in the old list, and `is` one in the new list. An array of two has the [`OLD`] side
 //! first. A *print* is a fingerprint, that is, a hash of some data. A [`Token`] is a hash with the index of its item.
@@ -48,6 +48,8 @@ pub(crate) struct Matching<'a> {
     is_done: [Vec<bool>; 2],
     /// Whether ids tell items apart. Then the list is never taken for a row of values that were edited in place.
     has_ids: bool,
+    /// See [`sparing`](Self::sparing).
+    is_spared: &'a dyn Fn(usize) -> bool,
 }
 
 /// A possible pair, with the votes of the values that only these two items share.
@@ -66,7 +68,8 @@ impl<'a> Matching<'a> {
         left_out: &dyn Fn(usize) -> Snapshot,
     ) -> Self {
         let is_done = [vec![false; before.len()], vec![false; after.len()]];
-        let mut matching = Self { before, after, sources: vec![None; after.len()], is_done, has_ids: false };
+        let mut matching =
+            Self { before, after, sources: vec![None; after.len()], is_done, has_ids: false, is_spared: &|_| false };
         if before.is_empty() {
             return matching;
         }
@@ -112,6 +115,11 @@ impl<'a> Matching<'a> {
         self
     }
 
+    /// Names the old items that are paired by their position even with a row that has nothing in common with them.
+    pub(crate) fn sparing(self, is_spared: &'a dyn Fn(usize) -> bool) -> Self {
+        Self { is_spared, ..self }
+    }
+
     /// Returns the indexes of the old and of the new items that may still be paired.
     pub(crate) fn unpaired(&self) -> [Vec<usize>; 2] {
         [OLD, NEW].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).collect())
@@ -136,7 +144,7 @@ impl<'a> Matching<'a> {
                     // apart.
                     if is_replaced(&self.before[remaining[nth]], &self.after[*is]) {
                         self.has_ids = true;
-                    } else {
+                    } else if !self.is_other_row(remaining[nth], *is, has_parts) {
                         self.pair(remaining[nth], *is);
                     }
                     remaining = &remaining[nth + 1..];
@@ -144,7 +152,25 @@ impl<'a> Matching<'a> {
             }
         }
 
-        if self.is_edited_in_place(has_tuples) { (0..self.after.len()).map(Some).collect() } else { self.sources }
+        let is_swapped_for_other = |at: usize| self.sources[at] != Some(at) && self.is_other_row(at, at, has_parts);
+        if self.is_edited_in_place(has_tuples) && !(0..self.after.len()).any(is_swapped_for_other) {
+            return (0..self.after.len()).map(Some).collect();
+        }
+        self.sources
+    }
+
+    /// Returns whether two rows have nothing in common. Pairing them would pass a concurrent edit of the old one, such
+    /// as a tick, to a row that it was not meant for, and nobody would be told.
+    fn is_other_row(&self, was: usize, is: usize, has_parts: &dyn Fn(&Snapshot) -> bool) -> bool {
+        // Nothing but its position identifies a row without strings, such as a blank one or `{ x: 1, y: 2 }`.
+        let is_named = |item: &Snapshot| {
+            let mut leaves = Vec::new();
+            add_leaves(item, (0, 0), &mut leaves);
+            has_parts(item) && leaves.iter().any(|(leaf, _)| votes_of(*leaf) > 1)
+        };
+        let old = &self.before[was];
+        let new = &self.after[is];
+        !has_common_part(old, new) && is_named(old) && is_named(new) && !(self.is_spared)(was)
     }
 
     /// Pairs an old and a new item, unless one of them is done already or `was` is out of range.
@@ -346,6 +372,30 @@ fn is_replaced(old: &Snapshot, new: &Snapshot) -> bool {
     have_other_ids(old, new) && new.entries().iter().filter(|(key, data)| old.under(key) != Some(data)).count() > 1
 }
 
+/// Like [`resembles`], but one old word that begins a new one is enough, and the items of inner lists may have shifted.
+fn has_common_part(old: &Snapshot, new: &Snapshot) -> bool {
+    /// So many words and inner items are compared, which keeps the time linear.
+    const PARTS_MAX: usize = 16;
+    /// Shorter words are found in too many texts.
+    const WORD_BYTES_MIN: usize = 3;
+
+    match (old, new) {
+        _ if resembles(old, new) => true,
+        (Snapshot::Scalar(Value::Text(old)), Snapshot::Scalar(Value::Text(new))) => {
+            let mut words = old.split_ascii_whitespace().filter(|word| word.len() >= WORD_BYTES_MIN).take(PARTS_MAX);
+            words.any(|word| new.split_ascii_whitespace().any(|other| other.starts_with(word)))
+        }
+        (Snapshot::Map(entries), _) => {
+            entries.iter().any(|(key, old)| new.under(key).is_some_and(|new| has_common_part(old, new)))
+        }
+        (Snapshot::List(old, _), Snapshot::List(new, _)) => {
+            old.iter().take(PARTS_MAX).any(|old| new.iter().take(PARTS_MAX).any(|new| has_common_part(old, new)))
+        }
+        (Snapshot::Foreign(_, old), Snapshot::Foreign(_, new)) => has_common_part(old, new),
+        _ => false,
+    }
+}
+
 /// Returns whether an item is a scalar other than a string, or a list of only such at any depth.
 pub(crate) fn is_numeric(item: &Snapshot) -> bool {
     match item {
@@ -437,7 +487,7 @@ impl<'a> Members<'a> {
 }
 
 /// Returns a fingerprint like [`print()`], but one in which empty fields count.
-fn exact_print(data: &Snapshot) -> u64 {
+pub(crate) fn exact_print(data: &Snapshot) -> u64 {
     match data {
         Snapshot::List(items, _) => items.iter().fold(1, |all, item| mix(all, exact_print(item))),
         Snapshot::Map(entries) => {

@@ -164,6 +164,13 @@ impl Shape {
         }
     }
 
+    /// Whether it or any part of it has this kind.
+    pub(crate) fn contains(&self, kind: Kind) -> bool {
+        self.kind() == Some(kind)
+            || self.item.as_deref().is_some_and(|item| item.contains(kind))
+            || self.fields.iter().any(|(_, field)| field.contains(kind))
+    }
+
     /// Whether no part of it is [`Type::Any`].
     #[cfg(not(crdt_small))]
     pub(crate) fn is_known(&self) -> bool {

@@ -98,6 +98,11 @@ impl Snapshot {
         matches!(self, Self::Absent)
     }
 
+    /// Returns the ids of the items, or none if this is not a list with ids.
+    pub(crate) fn ids(&self) -> &[Dot] {
+        if let Self::List(_, ids) = self { ids } else { &[] }
+    }
+
     /// Returns the keys or fields of a map with their data. Any other data has none.
     pub(crate) fn entries(&self) -> &[(Value, Self)] {
         if let Self::Map(entries) = self { entries } else { &[] }

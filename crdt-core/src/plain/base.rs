@@ -22,7 +22,7 @@ use crate::data::matching::sources;
 const NO_ID: &str = "serde cannot read `$itemId` within `flatten`, or within an enum that is untagged or has a `tag`";
 
 impl Snapshot {
-    /// Returns the [base](super::assign_from) for a value of your own type: what that type shows of this snapshot, with the ids of
+    /// Returns the data of a [base](super::Base) for a value of your own type: what that type shows of this snapshot, with the ids of
     /// its items. The snapshot need not fit the type, as before the first write of a register.
     ///
     /// # Errors

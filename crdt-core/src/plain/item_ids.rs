@@ -16,11 +16,6 @@ pub(super) fn new_row() -> Dot {
 }
 
 impl Snapshot {
-    /// Returns the ids of the items, or none if this is not a list with ids.
-    pub(super) fn ids(&self) -> &[Dot] {
-        if let Self::List(_, ids) = self { ids } else { &[] }
-    }
-
     /// Adds the field [`OFFERED_ID`] with its id to each item that is a record, at any depth, for the deserialiser.
     pub(super) fn with_offered_ids(mut self) -> Self {
         /// Offers the ids within `data`, and then `id`, which it has if it is an item of a list.

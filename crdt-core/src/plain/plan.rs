@@ -38,6 +38,7 @@
 //! present.rs     finds the items of a base in the stored list; `creation.rs` tells similar ones apart
 //! losses.rs      records the losses of a save; `unseen.rs` finds the stored data that a base lacks
 //! rows.rs        keeps a serde type from losing fields that it does not know; `unknown.rs` finds those
+//! pairing.rs     records which item each row of a save is; `saved.rs` makes the next save's base from that
 //! again.rs       writes a reported loss again
 //! ```
 
@@ -48,10 +49,12 @@ mod json;
 mod leaves;
 mod list;
 mod losses;
+mod pairing;
 mod positions;
 mod present;
 #[cfg(feature = "serde")]
 mod rows;
+mod saved;
 mod tree;
 mod unknown;
 mod unseen;
@@ -63,12 +66,14 @@ use self::fill::OpenRows;
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
 pub use self::losses::Loss;
+pub use self::pairing::Pairing;
+pub(super) use self::saved::Saved;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
 use crate::data::snapshot::{ABSENT, name_of};
 use crate::types::view::item;
-use crate::{Dot, Kind, Parent, Path, ReplicaId, Step, Value};
+use crate::{Dot, DotSet, Kind, Parent, Path, ReplicaId, Step, Value};
 
 /// The result of a step of planning. After an error, the planner is in no defined state and must be dropped.
 type Planned<T = ()> = Result<T, PlainError>;
@@ -85,8 +90,15 @@ pub struct Planner {
     pub losses: Vec<Loss>,
     /// The replica that saves, unless it writes for many users. A row that it has created is not somebody else's.
     pub writer: Option<ReplicaId>,
-    /// True if the data may give an `MvRegister` several values, which become siblings. A report may hold such data.
+    /// Which item each row of a save stands for, in each list and tree that it changes.
+    pub pairings: Vec<Pairing>,
+    /// The items and nodes of the base that earlier saves of the same form have created. The form does not know their
+    /// ids.
+    pub own_items: DotSet,
+    /// True if the data may give an `MvRegister` any values, which become siblings. A report may hold such data.
     takes_siblings: bool,
+    /// The sorted hashes of the siblings that the base has. Other data may only repeat those.
+    base_siblings: Vec<u64>,
     /// True while losses are recorded.
     is_save: bool,
     patch: Patch,
@@ -138,7 +150,9 @@ impl Planner {
 
     /// Turns a place into some data.
     pub fn assign(&mut self, now: View<'_>, base: Option<&Snapshot>, next: &Snapshot) -> Planned {
-        self.plan(now, &base.map_or_else(|| Cow::Owned(now.read()), Cow::Borrowed), next)
+        let base = base.map_or_else(|| Cow::Owned(now.read()), Cow::Borrowed);
+        self.note_siblings(now, &base);
+        self.plan(now, &base, next)
     }
 
     /// Whether a place holds this data. Fields that it leaves out must be empty.
@@ -152,6 +166,7 @@ impl Planner {
     pub fn set(&mut self, now: View<'_>, step: Step, next: &Snapshot) -> Planned {
         let there = now.below(&step);
         let base = there.map(View::read);
+        self.note_siblings(now, base.as_ref().unwrap_or(&ABSENT));
         match step {
             Step::Key(key) => self.plan_key(now, &key, base.as_ref(), next),
             Step::Item { .. } if there.is_none() => {
@@ -264,11 +279,13 @@ impl Planner {
         let edits_before = self.count_edits();
         let created_before = self.created;
         let losses_before = self.losses.len();
+        let pairings_before = self.pairings.len();
         self.plan_child(now, step.clone(), None, base, next)?;
         self.open_rows = None;
         self.patch.writes.truncate(edits_before);
         self.created = created_before;
         self.losses.truncate(losses_before);
+        self.pairings.truncate(pairings_before);
 
         // Only the data of a struct may leave out what it does not change.
         let is_complete = now.is_complete || now.shape.item().kind() != Some(Kind::Record);

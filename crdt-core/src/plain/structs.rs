@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{ConvertError, PlainError, Snapshot};
+use super::{Base, ConvertError, PlainError, Planner, Snapshot};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
 use crate::{Conflict, DotStore, Edit, Timestamp, Value};
@@ -83,32 +83,51 @@ pub fn assign_serde<'a, S: DotStore, T: Serialize + DeserializeOwned>(
     data: &T,
 ) -> Result<(), ConvertError> {
     let now = cursor.as_mut().view().map_or_else(|| super::read(&S::default()), super::read);
-    assign_serde_from(cursor, stamp, &now, data).map(drop)
+    Ok(assign_rows(cursor, stamp, &now.base_for(data)?, &Snapshot::of(data)?)?)
 }
 
 /// Like [`assign_serde`], for a value that was made from an earlier [snapshot](super::read), as in a form. Edits since then stay.
 /// Returns the [conflicts](super::Shape::assign_reporting) with such edits, for [`Conflict::write_again`].
+///
+/// The base then holds this value, so the form can be saved again, as a value of the same type.
 ///
 /// # Errors
 /// As [`assign_serde`].
 pub fn assign_serde_from<'a, S: DotStore, T: Serialize + DeserializeOwned>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,
-    snapshot: &Snapshot,
+    base: &mut Base,
     data: &T,
 ) -> Result<Vec<Conflict>, ConvertError> {
-    Ok(assign_rows(cursor, stamp, &snapshot.base_for(data)?, &Snapshot::of(data)?)?)
+    // A base that was saved already has only what the type shows.
+    let mut typed = if base.is_saved { base.clone() } else { base.data.base_for(data)?.into() };
+    let conflicts = save_rows(cursor, stamp, &mut typed, &Snapshot::of(data)?)?;
+    *base = typed;
+    Ok(conflicts)
 }
 
-/// The part of [`assign_serde_from`] after the conversions, for crdt-sync, whose errors keep the [`PlainError`].
+/// The part of [`assign_serde`] after the conversions, for crdt-sync, whose errors keep the [`PlainError`].
 #[doc(hidden)]
 pub fn assign_rows<'a, S: DotStore>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,
     base: &Snapshot,
     next: &Snapshot,
+) -> Result<(), PlainError> {
+    let shape = S::plain_shape();
+    let patch = shape.plan(cursor.as_mut(), &|planner, view| planner.assign_rows(view, base, next))?;
+    Ok(patch.apply(cursor.as_mut(), &shape, stamp, super::Sweep::Witnessed)?)
+}
+
+/// The same for [`assign_serde_from`].
+#[doc(hidden)]
+pub fn save_rows<'a, S: DotStore>(
+    cursor: &mut impl AsMut<Edit<'a, S>>,
+    stamp: Timestamp,
+    base: &mut Base,
+    next: &Snapshot,
 ) -> Result<Vec<Conflict>, PlainError> {
-    S::plain_shape().write(cursor.as_mut(), stamp, &|planner, view| planner.assign_rows(view, base, next))
+    base.save(&S::plain_shape(), cursor.as_mut(), stamp, next, Planner::assign_rows)
 }
 
 impl Snapshot {

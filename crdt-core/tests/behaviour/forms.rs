@@ -1,6 +1,6 @@
 //! A form takes away only what its user saw. The laws over random schemas are in the package's `forms.test.mjs`.
 
-use crdt_core::plain::{self, Snapshot};
+use crdt_core::plain::{self, Base, Snapshot};
 use crdt_core::types::rich_text::Expand;
 use crdt_core::{
     Conflict, ConflictKind, ConflictWatch, Counter, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text,
@@ -24,7 +24,8 @@ fn record<const N: usize>(fields: [(&str, Value); N]) -> Value {
 /// Ann's replica, and a base that she has read before Bob's edit arrived.
 struct Form<S: DotStore> {
     ann: Replica<S>,
-    base: Snapshot,
+    snapshot: Snapshot,
+    base: Base,
 }
 
 impl<S: DotStore> Form<S>
@@ -34,9 +35,9 @@ where
     fn open(data: Value, edit: impl FnOnce(&mut S::Cursor<'_>)) -> Self {
         let (mut ann, mut bob) = (Replica::<S>::new(1), Replica::<S>::new(2));
         bob.merge(&ann.edit(|at| plain::assign(at, NOW, data).unwrap()));
-        let base = plain::read(&*ann.state);
+        let snapshot = plain::read(&*ann.state);
         ann.merge(&bob.edit(edit));
-        Self { ann, base }
+        Self { ann, base: snapshot.clone().into(), snapshot }
     }
 
     fn shown(&self) -> Value {
@@ -45,8 +46,9 @@ where
 
     fn save(&mut self, data: Value) -> Vec<Conflict> {
         let mut conflicts = Vec::new();
-        let _ =
-            self.ann.edit(|at| conflicts = S::plain_shape().assign_reporting(at, NOW, Some(&self.base), data).unwrap());
+        let _ = self
+            .ann
+            .edit(|at| conflicts = S::plain_shape().assign_reporting(at, NOW, Some(&mut self.base), data).unwrap());
         conflicts
     }
 
@@ -60,6 +62,45 @@ where
         assert_eq!(self.shown(), before);
         conflict
     }
+}
+
+#[test]
+fn a_second_save_starts_from_the_first() {
+    let mut stock = Form::<Counter>::open(1.into(), |stock| plain::assign(stock, NOW, Value::from(11)).unwrap());
+    assert_eq!([3, 3].map(|typed| stock.save(typed.into()).len()), [1, 0]);
+    assert_eq!(stock.shown(), 13.into());
+
+    let mut note = Form::<Text>::open("Buy tea".into(), |note| note.push(" today"));
+    for typed in ["Buy gre tea", "Buy green tea"] {
+        assert_eq!(note.save(typed.into()), []);
+    }
+    assert_eq!(note.shown(), "Buy green tea today".into());
+
+    let mut rows = Form::<WholeList<Text>>::open(list(["tea"]), |rows| rows.at(0).push("s"));
+    for typed in ["mi", "milk", "milk"] {
+        assert_eq!(rows.save(list(["tea", typed])), []);
+    }
+    assert_eq!(rows.shown(), list(["teas", "milk"]));
+}
+
+#[test]
+fn a_node_that_an_autosave_has_added_keeps_its_id() {
+    let outline = |title: &str| record([("root", list([record([("data", title.into())])]))]);
+    let mut form = Form::<Tree<Text>>::open(record([]), |_| {});
+    let ids = ["Pla", "Plan", "Plan"].map(|typed| {
+        assert_eq!(form.save(outline(typed)), []);
+        Vec::from_iter(form.ann.state.ids())
+    });
+    assert_eq!(ids[0].len(), 1);
+    assert_eq!(ids[0], ids[2]);
+}
+
+#[test]
+fn a_row_that_has_nothing_in_common_with_the_removed_one_does_not_get_its_edits() {
+    let part = |name: &str| record([("name", name.into())]);
+    let mut form = Form::<WholeList<Part>>::open(list([part("tea")]), |parts| parts.at(0).unit().write(NOW, "kg"));
+    let [lost] = form.save(list([part("pay rent")])).try_into().unwrap();
+    assert_eq!((lost.kind, form.shown()), (ConflictKind::Removed, list([part("pay rent")])));
 }
 
 #[test]
@@ -155,7 +196,7 @@ fn an_overruled_move_is_reported() {
         let ids = Vec::from_iter(tree.view().unwrap().children(crdt_core::Parent::Root));
         tree.move_to(ids[0], crdt_core::Parent::Node(ids[1]), 0).unwrap();
     });
-    let Value::List(mut nodes) = form.base.get("root").unwrap().to_value() else { panic!("an outline is a list") };
+    let Value::List(mut nodes) = form.snapshot.get("root").unwrap().to_value() else { panic!("an outline is a list") };
     nodes.rotate_left(1);
     form.take_away(record([("root", list(nodes))]), ConflictKind::Moved);
 }
@@ -173,7 +214,7 @@ fn a_base_without_ids_edits_no_other_row() {
     let part = |name: &str, unit: &str| record([("name", name.into()), ("unit", unit.into())]);
     let saved = |edit: &dyn Fn(&mut crdt_core::Edit<'_, WholeList<Part>>)| {
         let mut form = Form::<WholeList<Part>>::open(list([part("rope", "m"), part("bolt", "kg")]), |all| edit(all));
-        form.base = form.base.to_value().into();
+        form.base = Snapshot::from(form.snapshot.to_value()).into();
         (form.save(list([part("rope", "m"), part("bolt", "box")])).len(), form.shown())
     };
     let replaced = saved(&|all| {
@@ -198,8 +239,8 @@ fn a_change_of_a_row_that_is_matched_by_a_guess_is_reported() {
         all.remove(0..);
         plain::assign(all, NOW, rows(record([("name", "bolt".into()), ("unit", "kg".into())]))).unwrap();
     });
-    form.base = form.base.to_value().into();
-    form.take_away(rows(record([("name", "nut".into())])), ConflictKind::Overruled);
+    form.base = Snapshot::from(form.snapshot.to_value()).into();
+    form.take_away(rows(record([("name", "bolts".into())])), ConflictKind::Overruled);
 }
 
 #[test]

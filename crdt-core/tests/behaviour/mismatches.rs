@@ -207,7 +207,7 @@ fn a_struct_of_the_user_s_changes_only_what_it_knows_and_names_what_it_cannot_re
     rows.get_mut("rows").unwrap()[0].size = 3;
     let _ = file.edit(|root| {
         root.set(NOW, "/rows/1/size", 300).unwrap();
-        plain::assign_from(root, NOW, &base, plain::Snapshot::of(&rows).unwrap()).unwrap();
+        plain::assign_from(root, NOW, &mut base.into(), plain::Snapshot::of(&rows).unwrap()).unwrap();
     });
     assert_eq!(plain::to_json(&*file.state), json!({ "rows": [{ "size": 3, "more": true }, { "size": 300 }] }));
     let error = plain::read_as::<Rows>(&*file.state).unwrap_err();

@@ -54,11 +54,30 @@ macro_rules! assign_laws {
                     let mut here = played(start, &mine);
                     let (now, bytes) = (plain::read(&*here.state), here.state.encode());
                     let _ = here.edit(|at| plain::assign(at, NOW, now.to_value()).unwrap());
-                    let _ = here.edit(|at| plain::assign_from(at, NOW, &base, base.to_value()).unwrap());
+                    let _ = here.edit(|at| _ = plain::assign_from(at, NOW, &mut base.clone().into(), base.to_value()).unwrap());
                     assert_eq!(here.state.encode(), bytes, "neither what was read nor a base writes anything");
                     let _ = here.edit(|at| plain::assign(at, NOW, goal.to_value()).unwrap());
                     assert_eq!(joined(plain::read(&*here.state)), joined(goal));
                     here.state.validate().unwrap();
+                }
+            }
+
+            #[test]
+            fn each_save_of_one_form_gives_its_data_and_a_repeated_one_writes_nothing() {
+                for [common, first, second] in cases(100) {
+                    let mut here = played(Replica::<$store>::new(1), &common);
+                    let mut base = plain::read(&*here.state).into();
+                    let mut form = here.fork(2);
+                    for typed in [first, second] {
+                        form = played(form, &typed);
+                        let data = plain::read(&*form.state);
+                        let mut save = |here: &mut Replica<$store>| {
+                            here.edit(|at| assert_eq!(plain::assign_from(at, NOW, &mut base, data.to_value()).unwrap(), []))
+                        };
+                        let _ = save(&mut here);
+                        assert!(save(&mut here).is_empty());
+                        assert_eq!(joined(plain::read(&*here.state)), joined(data));
+                    }
                 }
             }
         }
@@ -139,7 +158,9 @@ fn a_form_reports_its_change_of_a_removed_item() {
     let base = plain::read(&*here.state);
     let _ = here.edit(|list| {
         list.remove(..2);
-        let dropped = shape.assign_reporting(list, NOW, Some(&base), texts(&["green tea", "milk", "rice"])).unwrap();
+        let dropped = shape
+            .assign_reporting(list, NOW, Some(&mut base.clone().into()), texts(&["green tea", "milk", "rice"]))
+            .unwrap();
         assert_eq!((dropped.len(), list.len()), (1, 1));
         dropped[0].write_again(list, NOW).unwrap();
     });
@@ -154,7 +175,7 @@ fn blocks_with_a_base_keep_what_others_wrote_since() {
     let _ = here.edit(|body| {
         body.main().insert(17, " today\nSleep");
         body.main().mark(0..8, "comment:1", true, crdt_core::types::rich_text::Expand::None);
-        plain::assign_from(body, NOW, &base, Value::from("The plan\nSell milk")).unwrap();
+        plain::assign_from(body, NOW, &mut base.into(), Value::from("The plan\nSell milk")).unwrap();
     });
     let all = here.state.main().passage(..);
     assert_eq!((&*all.text, all.marks[0].range.clone()), ("The plan\nSell milk today\nSleep", 0..8));

@@ -359,10 +359,31 @@ fn a_form_with_ids_edits_its_items_wherever_others_have_put_them() {
     let mut form: with_ids::Whole = snapshot.deserialize().unwrap();
     form.whole.iter_mut().zip(["venue", "pie"]).for_each(|(row, label)| row.label = label.into());
     both.assign_newer(&json!({ "whole": [{ "label": "music", "owner": "Cy" }, { "label": "room", "owner": "Ada" }] }));
-    let delta =
-        both.older.edit(|root| assert_eq!(plain::assign_serde_from(root, NOW, &snapshot, &form).unwrap().len(), 1));
+    let delta = both
+        .older
+        .edit(|root| assert_eq!(plain::assign_serde_from(root, NOW, &mut snapshot.into(), &form).unwrap().len(), 1));
     both.newer.merge(&Delta::decode(&delta.encode()).unwrap());
     assert_eq!(both.owners(), ["music/Cy", "venue/Ada"]);
+}
+
+#[test]
+fn a_row_that_an_autosave_has_added_keeps_its_item_although_the_form_lacks_the_id() {
+    let mut both = owned(&["room/Ada"]);
+    let snapshot = plain::read(&*both.older.state);
+    let mut form: with_ids::Whole = snapshot.deserialize().unwrap();
+    let mut base = snapshot.into();
+    form.whole.push(with_ids::row(""));
+
+    for (label, expected) in [("cake", "cake/"), ("cake", "cake/Ben"), ("cheese cake", "cheese cake/Ben")] {
+        form.whole[1].label = label.into();
+        let delta =
+            both.older.edit(|root| assert_eq!(plain::assign_serde_from(root, NOW, &mut base, &form).unwrap(), []));
+        both.newer.merge(&Delta::decode(&delta.encode()).unwrap());
+        assert_eq!(both.owners(), ["room/Ada", expected]);
+        both.assign_newer(
+            &json!({ "whole": [{ "label": "room", "owner": "Ada" }, { "label": label, "owner": "Ben" }] }),
+        );
+    }
 }
 
 #[test]

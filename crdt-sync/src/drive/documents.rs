@@ -34,6 +34,7 @@ use std::time::Duration;
 use crdt_core::Kind;
 use tokio::runtime::{Builder, Runtime};
 
+pub use self::data::DocSnapshot;
 pub use self::doc::{Doc, Schema};
 pub use self::events::{DocEvent, DocEvents, Origin};
 pub use self::seed::seed;

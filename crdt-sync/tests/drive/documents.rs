@@ -465,6 +465,30 @@ fn many_documents_share_their_files_and_their_socket() {
 }
 
 #[test]
+fn a_form_is_safe_to_save_twice_and_takes_nothing_from_another_form() {
+    crdt_core::fields! { struct Shop { rows: WholeList<Text>, stock: Counter } }
+    let world = World::new("");
+    let doc = world.device("ann").open::<Shop>("shop").wait().unwrap();
+    doc.assign_json(&json!({ "rows": ["tea"], "stock": 1 })).wait().unwrap();
+    let [base, other_base] = [doc.snapshot(), doc.snapshot()];
+    let save = |base: &DocSnapshot, form: serde_json::Value| {
+        assert_eq!(doc.assign_from(base, &form).wait().unwrap(), []);
+        doc.to_json()
+    };
+
+    let order = json!({ "rows": ["tea", "milk"], "stock": 3 });
+    assert_eq!(save(&base, order.clone()), order);
+    assert!(doc.undo().wait().unwrap());
+    assert_eq!(save(&base, order.clone()), order, "a save that was undone is written again");
+    assert_eq!(save(&base.clone(), order.clone()), order);
+    assert_eq!(save(&base, json!({ "stock": 4 })), json!({ "rows": ["tea", "milk"], "stock": 4 }));
+    assert_eq!(save(&base, json!({ "rows": ["tea", "oat milk"] })), json!({ "rows": ["tea", "oat milk"], "stock": 4 }));
+
+    let shown = save(&other_base, json!({ "rows": ["rice", "tea"], "stock": 1 }));
+    assert_eq!(shown, json!({ "rows": ["rice", "tea", "oat milk"], "stock": 4 }));
+}
+
+#[test]
 fn a_card_comes_back_whole_after_its_closed_document_was_sent() {
     crdt_core::fields! { struct Board { cards: WholeMap<String, Text> } }
     let world = World::new("");

@@ -123,7 +123,9 @@ test("every order of a list's items is taken, also if one has concurrent values"
 
 test("an item that takes the place of another one is an edit of that, but a base removes only what it knows", () => {
   assert.deepEqual(merged("json", { a: ["x", "tag 1"] }, { a: ["x", "tag 2"] }, { a: ["x"] }), { a: ["x"] });
-  assert.match(merged("cards", cards("x"), cards("a"), cards("b")).map(({ title }) => title).join(), /^[ab]$/);
+  const titlesAfter = (mine, theirs) => merged("cards", cards(["Buy tea"]), cards([mine]), cards([theirs])).map(({ title }) => title);
+  assert.equal(titlesAfter("Buy rice", "Buy milk").length, 1);
+  assert.deepEqual(titlesAfter("Call Bob", "Pay rent").sort(), ["call bob", "pay rent"], "rows with nothing in common are new ones");
   const [{ root }] = pair({ cards: cards(["a", "theirs"]) });
   root.cards.assign(cards("a"), { base: cards(["a", "the old one"]) });
   assert.deepEqual(root.cards.snapshot(), cards(["a", "theirs"]));

@@ -123,20 +123,6 @@ for (const [name, type, prepare, ...edits] of [
   });
 }
 
-/**
- * Assigns the data, and accepts one refusal: an item that matches no old one is new, and its `mvRegister` cannot have several
- * concurrent values. The document must then be unchanged.
- */
-function assignUnlessSiblingsAreNew(doc, data) {
-  const before = JSON.stringify(doc);
-  try {
-    doc.assign(data);
-  } catch (error) {
-    if (!error.message.endsWith("expected [value] or []")) throw error;
-    assert.equal(JSON.stringify(doc), before);
-  }
-}
-
 test("after erase, and in a copy, no bytes have what the document does not show", () =>
   forSeeds(100, async (make) => {
     const [top, earlier] = [make.of(["rwSet", "lwwMap", "lwwRegister", "orSet"]), make.of(["text", "gSet", "wholeJson", { wholeList: "text" }])];
@@ -149,7 +135,7 @@ test("after erase, and in a copy, no bytes have what the document does not show"
     for (let round = 0; round < 4; round += 1) {
       for (const doc of users) {
         const { rich, x, y } = doc.root;
-        assignUnlessSiblingsAreNew(doc, make.vary(shape, { x: x.snapshot(), y: y.snapshot() }, { count: 4 }));
+        doc.assign(make.vary(shape, { x: x.snapshot(), y: y.snapshot() }, { count: 4 }));
         rich.insert(0, "ab");
         rich.mark(make.below(2), rich.length, "comment", make.token());
         rich.setBlock(0, { note: make.token() });

@@ -40,6 +40,15 @@ test("a document reads as what was assigned, and assigning what it read writes n
     }
   }));
 
+/** Whether a new value replaces the only string of a row around it. `assign` may take that row for a new one. */
+function rewritesRow(data, { path }, value) {
+  const at = (all, length) => path.slice(0, length).reduce((inner, key) => inner[key], all);
+  const stringsIn = (it) => (Object(it) === it ? Object.values(it).flatMap(stringsIn) : typeof it === "string" && it !== "" ? [it] : []);
+  const changed = withLeaf(data, path, value);
+  const isRow = (length) => Array.isArray(at(data, length - 1)) && Object(at(data, length)) === at(data, length);
+  return path.some((_, length) => length > 0 && isRow(length) && [data, changed].every((all) => stringsIn(at(all, length)).length === 1) && typeof value === "string");
+}
+
 test("changes of two leaves both stay, and of one leaf, one of them", () =>
   forSeeds(400, (make) => {
     const { a, b, data, leaves } = start(make);
@@ -51,6 +60,10 @@ test("changes of two leaves both stay, and of one leaf, one of them", () =>
     a.assign(withLeaf(data, one.path, mine));
     b.assign(withLeaf(data, other.path, theirs));
     meet(a, b);
+    if (rewritesRow(data, one, mine) || rewritesRow(data, other, theirs)) {
+      const kept = tokensOf([a.snapshot(), a.conflicts().map(({ written }) => written)]);
+      return assert.deepEqual(tokensOf([mine, theirs]).filter((token) => !kept.includes(token)), []);
+    }
     const isMine = one === other && one.path.reduce((at, key) => at[key], a.snapshot()) === mine;
     assert.deepEqual(a.snapshot(), withLeaf(withLeaf(data, one.path, mine), other.path, isMine ? mine : theirs));
   }));
@@ -69,7 +82,8 @@ test("with a base, a form does what it would have done before the colleague's ed
     const { shape, schema, a, b, data, leaves } = start(make);
     if (leaves.length === 0) return;
     const [early, mine] = [open(schema, a), make.token()];
-    const form = withLeaf(data, make.of(leaves).path, mine);
+    const leaf = make.of(leaves);
+    const form = withLeaf(data, leaf.path, mine);
     b.assign(make.vary(shape, data));
     a.merge(b.encode());
     a.assign(structuredClone(data), { base: make.of([data, structuredClone(data)]) });
@@ -77,8 +91,11 @@ test("with a base, a form does what it would have done before the colleague's ed
     a.assign(form, { base: data });
     early.assign(form);
     early.merge(b.encode());
-    // Else the colleague has replaced or removed this very leaf.
-    if (early.conflicts().length === 0 && !/"(list|map)"/.test(JSON.stringify(shape))) assert.deepEqual(a.snapshot(), early.snapshot());
+    // The colleague may have replaced or removed this very leaf.
+    if (early.conflicts().length > 0 || /"(list|map)"/.test(JSON.stringify(shape))) return;
+    // A new row may stand on either side of the colleague's new rows.
+    if (rewritesRow(data, leaf, mine)) assert.deepEqual(tokensOf(a).toSorted(), tokensOf(early).toSorted());
+    else assert.deepEqual(a.snapshot(), early.snapshot());
   }));
 
 test("an older schema keeps the newer fields of each item that stays, in assign and in restore", () =>

@@ -22,7 +22,7 @@ use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
 use crate::data::diff::{merged, splices_between};
-use crate::data::matching::Members;
+use crate::data::matching::{Members, exact_print};
 use crate::plain::PlainErrorKind::{BadValue, OutOfRange, Schema, TooDeep, TooLarge};
 use crate::plain::{Op, Snapshot, Stored, View};
 use crate::value::convert::integer;
@@ -107,7 +107,7 @@ impl Planner {
             (Kind::MvRegister, ..) => match items_of(next) {
                 Ok([]) => Op::Write(None),
                 Ok([value]) => Op::Write(Some(self.checked_value(now, value)?)),
-                Ok(siblings) if self.takes_siblings => return self.write_siblings(now, siblings),
+                Ok(siblings) if self.may_write_siblings(next) => return self.write_siblings(now, siblings),
                 _ => return Err(BadValue.because("expected [value] or []")),
             },
             // Only the flags are left.
@@ -144,9 +144,33 @@ impl Planner {
         self.push(now, Op::Blocks([base_blocks, next_blocks]))
     }
 
-    /// Replaces the values of an `MvRegister` with several values, which then show as if they were concurrent. That is
-    /// needed to write reported data again. The first write replaces the old values, and the others are added beside
-    /// it.
+    /// Notes the siblings in the base of the place `now`. The caller may hand them back at another place, as in an item
+    /// that was changed beyond recognition, or under a renamed key.
+    pub(super) fn note_siblings(&mut self, now: View<'_>, base: &Snapshot) {
+        // Any list of several values may be a register's. Taking the others too spares a walk by the shape.
+        fn add_lists(data: &Snapshot, hashes: &mut Vec<u64>) {
+            if let Snapshot::List(items, _) = data {
+                if items.len() > 1 {
+                    hashes.push(exact_print(data));
+                }
+                items.iter().for_each(|item| add_lists(item, hashes));
+            }
+            data.entries().iter().for_each(|(_, inner)| add_lists(inner, hashes));
+        }
+
+        if now.shape.contains(Kind::MvRegister) {
+            add_lists(base, &mut self.base_siblings);
+            self.base_siblings.order();
+        }
+    }
+
+    /// Returns true if an `MvRegister` may be given these values. A caller cannot make up a conflict.
+    fn may_write_siblings(&self, siblings: &Snapshot) -> bool {
+        self.takes_siblings || self.base_siblings.binary_search(&exact_print(siblings)).is_ok()
+    }
+
+    /// Replaces the values of an `MvRegister` with several values, which then show as if they were concurrent. The
+    /// first write replaces the old values, and the others are added beside it.
     fn write_siblings(&mut self, now: View<'_>, siblings: &[Snapshot]) -> Planned {
         for (nth, sibling) in siblings.iter().enumerate() {
             let value = self.checked_value(now, sibling)?;

@@ -22,16 +22,17 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::pairing::has_parts;
 use super::positions::Positions;
 use super::present::{displaced, stored_indexes};
 use super::unknown::{has_unknown_fields, read_all};
 use super::{Planned, Planner, items_of};
 use crate::collections::align::{Index, rising};
 use crate::collections::hash;
-use crate::data::matching::{Matching, Members};
+use crate::data::matching::Matching;
 use crate::plain::{Op, Patch, PlainError, Snapshot, View};
 use crate::types::view::item;
-use crate::{ConflictKind, Dot, Kind, Parent};
+use crate::{ConflictKind, Dot, Parent};
 
 /// The three versions of a list, and what has become of the items of the base.
 struct Versions<'a> {
@@ -76,6 +77,18 @@ impl Planner {
         };
 
         let sources = self.match_items(&list)?;
+        if self.is_save {
+            let placeholder = Dot::known(Patch::NEW, 1);
+            let id_of = |base_index: usize| match stored_indexes[base_index] {
+                Some(stored_index) => stored_items[stored_index].0,
+                None if base_has_ids => base.ids()[base_index],
+                None => placeholder,
+            };
+            let ids = sources.iter().map(|source| source.map_or(placeholder, id_of)).collect();
+            let added = (0..sources.len()).filter(|index| sources[*index].is_none()).collect();
+            self.add_pairing(now, sources.clone(), ids, added);
+        }
+
         let mut positions = Positions::new(stored_items.len());
         self.remove_items(&list, &sources, &mut positions)?;
         self.arrange_items(&list, &sources, &mut positions)
@@ -96,19 +109,27 @@ impl Planner {
             stored(base_index)
                 .is_some_and(|item| has_unknown_fields(&read_all(item), &list.base_items[base_index], &mut Vec::new()))
         };
+        // To rename a row is common. A caller with an older schema must not delete the newer fields by that.
+        let has_newer_fields = |base_index: usize| {
+            stored(base_index).is_some_and(|item| has_unknown_fields(&read_all(item), &item.read(), &mut Vec::new()))
+        };
         let by_content = || {
             Matching::by_content(list.base_items, list.next_items, shape.id_key.as_deref(), &read_left_out)
                 .by_resemblance(&has_unknown)
+                .sparing(&has_newer_fields)
         };
 
-        // A string counts as having parts only in a text, where it can be edited in place.
-        let has_parts =
-            |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || shape.item().kind() == Some(Kind::Text);
-        let by_position = |matching: Matching<'_>| matching.by_position(&has_parts, shape.is_json());
+        let by_position =
+            |matching: Matching<'_>| matching.by_position(&|item| has_parts(shape, item), shape.is_json());
 
         #[cfg(feature = "serde")]
         if self.serde_rows.is_some() {
-            return super::rows::match_rows(list.base, list.next, &has_unknown, &by_content, &by_position);
+            let mut sources = super::rows::match_rows(list.base, list.next, &has_unknown, &by_content, &by_position)?;
+            if !list.next.ids().is_empty() {
+                let base_rows = list.base.ids().iter().copied().zip(list.base_items).collect::<Vec<_>>();
+                self.find_own_items(shape, &base_rows, &|index| Some(&list.next_items[index]), &mut sources);
+            }
+            return Ok(sources);
         }
         Ok(by_position(by_content()))
     }
@@ -141,8 +162,6 @@ impl Planner {
     /// Goes through the data in its order. Inserts each new item, and moves and edits each that has a source.
     fn arrange_items(&mut self, list: &Versions<'_>, sources: &[Option<usize>], positions: &mut Positions) -> Planned {
         let now = list.now;
-        let took_siblings = self.takes_siblings;
-        let mut base_members = None;
 
         // `rising` marks the longest subsequence of sources that ascends. `positions` tracks the index that each
         // insertion or move has after the edits before it.
@@ -182,14 +201,7 @@ impl Planner {
                 self.push(now, Op::Move(id, Parent::Root, positions.put_next()))?;
             }
 
-            // Among equal neighbours, a moved item may be matched as an edit of another one. It shows by data that
-            // equals another item of the base. If that has a register with several concurrent values, which an
-            // assignment otherwise refuses, `takes_siblings` lets them be written into this item.
-            self.takes_siblings |= !now.shape.is_json()
-                && base != next
-                && base_members.get_or_insert_with(|| Members::new(list.base_items)).has(next);
             let planned = self.plan_child(now, item(id), Some(there), base, next);
-            self.takes_siblings = took_siblings;
 
             // The loss of the whole item comes after the losses within it. A caller who writes all reported losses
             // again, in order, then adds nothing twice.

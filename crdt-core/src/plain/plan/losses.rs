@@ -52,7 +52,7 @@ impl Planner {
     /// Like [`assign`](Self::assign), for the save of a form. It also gathers the [`losses`](Self::losses).
     pub fn save(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         self.is_save = true;
-        self.plan(now, base, next)
+        self.assign(now, Some(base), next)
     }
 
     /// Records a loss at the current path, or one `step` below it. Returns the loss, so that the caller can add

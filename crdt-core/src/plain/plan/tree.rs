@@ -28,6 +28,7 @@ use super::list::indexes_of;
 use super::positions::Positions;
 use super::present::displaced;
 use super::{Planned, Planner, entries_of, items_of};
+use crate::collections::align::Index;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeMap;
 use crate::data::snapshot::ABSENT;
@@ -46,14 +47,14 @@ pub(super) struct OutlineNode<'d> {
     /// `None` if the outline leaves the node's data out, which then stays as it is.
     pub(super) data: Option<&'d Snapshot>,
     /// The index in [`TOPS`] of the outline that lists it.
-    top: usize,
-    /// Its index in that outline, for the path of an error.
-    row: usize,
+    pub(super) top: usize,
+    /// Its index in that outline.
+    pub(super) row: usize,
 }
 
 impl OutlineNode<'_> {
     /// Returns the id, unless this is a top or a node without one.
-    fn node_id(&self) -> Option<Dot> {
+    pub(super) fn node_id(&self) -> Option<Dot> {
         if let Some(Parent::Node(id)) = self.id { Some(id) } else { None }
     }
 }
@@ -225,6 +226,7 @@ impl Planner {
 
         let tree = if let Stored::Tree(tree) = now.stored { tree } else { &empty };
         let base_ids = ids(&base_nodes);
+        self.name_own_nodes(now, &base_nodes, &mut next_nodes);
         let next_ids = ids(&next_nodes);
         let base_indexes = indexes_of(&next_ids, &base_ids);
 
@@ -256,7 +258,44 @@ impl Planner {
         for parent_index in 0..next_nodes.len() {
             self.arrange_children(&versions, &mut next_nodes, parent_index, &mut draft)?;
         }
+
+        if self.is_save {
+            let sources = (TOPS.len()..next_nodes.len()).map(|index| Some(versions.source(index)? - TOPS.len()));
+            let ids = ids(&next_nodes[TOPS.len()..]);
+
+            // The provisional ids of new nodes ascend in the order of their creation.
+            let is_new = |(_, id): &(usize, &Dot)| id.replica() == Patch::NEW;
+            let added = Index::new(ids.iter().enumerate().filter(is_new).map(|(at, id)| (id.counter(), at)).collect());
+            self.add_pairing(now, sources.collect(), ids, added.groups().map(|group| group[0].1).collect());
+        }
         self.remove_nodes(&versions, &draft)
+    }
+
+    /// Gives their ids to the nodes that earlier saves of this form have created, and that the data has as new ones.
+    fn name_own_nodes(&self, now: View<'_>, base_nodes: &[OutlineNode<'_>], next_nodes: &mut [OutlineNode<'_>]) {
+        if self.own_items.is_empty() {
+            return;
+        }
+
+        let base_ids = ids(base_nodes);
+        let next_ids = ids(next_nodes);
+        let base_rows = base_ids.iter().zip(base_nodes).map(|(id, node)| (*id, node.data.unwrap_or(&ABSENT)));
+        let new_data = |index: usize| {
+            let is_new = index >= TOPS.len() && now.below(&item(next_ids[index])).is_none();
+            is_new.then(|| next_nodes[index].data.unwrap_or(&ABSENT))
+        };
+
+        // The placeholder of a node without an id finds a top, which has that placeholder too.
+        let mut sources = indexes_of(&next_ids, &base_ids);
+        for source in &mut sources {
+            source.take_if(|index| *index < TOPS.len());
+        }
+        self.find_own_items(now.shape, &base_rows.collect::<Vec<_>>(), &new_data, &mut sources);
+        for (node, source) in next_nodes.iter_mut().zip(sources) {
+            if let Some(index) = source {
+                node.id = base_nodes[index].id;
+            }
+        }
     }
 
     /// Records a loss for each node to remove that somebody has edited or moved since the base, or moved a node into.

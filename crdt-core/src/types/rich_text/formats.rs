@@ -85,7 +85,7 @@ impl Edit<'_, RichText> {
         let now = self.view().unwrap_or(&empty);
         let base = base.map_or_else(|| now.to_markdown(), |base| Ok(base.into()))?;
         let [base, next] = now.parsed([&base, markdown])?;
-        plain::assign_from(self, Timestamp::default(), &base.into(), next)
+        plain::assign_from(self, Timestamp::default(), &mut plain::Snapshot::from(base).into(), next).map(drop)
     }
 }
 

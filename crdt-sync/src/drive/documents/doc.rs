@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::cell::Cell;
 use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -44,6 +45,7 @@ pub(super) struct Inner<S: Schema> {
     node: Node<S>,
     pub(super) running: Arc<Running>,
     history: Mutex<History<S>>,
+    undo_count: AtomicU64,
     /// The edits from before this opening. Whoever has signed in among them may be another user.
     earlier: DotSet,
     /// The id under which this opening has edited last. It no longer counts for an earlier user.
@@ -56,7 +58,7 @@ pub(super) struct Inner<S: Schema> {
 
 /// What an edit is to the history.
 #[derive(Clone, Copy, PartialEq)]
-enum Step {
+pub(super) enum Step {
     New,
     Joined,
     Undo,
@@ -87,6 +89,7 @@ impl<S: Schema> Doc<S> {
             node,
             running,
             history,
+            undo_count: AtomicU64::new(0),
             versions: Mutex::new(()),
             migrations: Migrations::default(),
             documents: documents.clone(),
@@ -141,6 +144,7 @@ impl<S: Schema> Doc<S> {
     /// Undoes the latest local edit, and returns whether there was one. The edits of others stay. The history holds up
     /// to 200 edits made since the document was opened.
     pub fn undo(&self) -> Promise<bool> {
+        self.0.undo_count.fetch_add(1, Ordering::Relaxed);
         self.change(Step::Undo, &mut |_, _| Ok(()))
     }
 
@@ -262,6 +266,11 @@ impl<S: Schema> Doc<S> {
         self.0.documents.clone().spawn(|_| Arc::into_inner(self.0).map_or(Ok(()), |last| last.running.close()))
     }
 
+    /// Returns how often `undo` was called since the document was opened.
+    pub(super) fn undo_count(&self) -> u64 {
+        self.0.undo_count.load(Ordering::Relaxed)
+    }
+
     fn history(&self) -> MutexGuard<'_, History<S>> {
         self.0.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -285,6 +294,11 @@ impl<S: Schema> Doc<S> {
     ///
     /// All of it happens while the replica is held, so subscribers hear of changes in their order.
     fn change(&self, step: Step, f: &mut Closure<'_, S>) -> Promise<bool> {
+        self.begin_change(step, f).unwrap_or_else(|error| Later::new(async { Err(error) }))
+    }
+
+    /// Like [`change`](Self::change), but fails at once if the edit is refused.
+    pub(super) fn begin_change(&self, step: Step, f: &mut Closure<'_, S>) -> Result<Promise<bool>, Error> {
         let origin = if matches!(step, Step::Undo | Step::Redo) { Origin::Undo } else { Origin::Local };
         let returned = &Cell::new(false);
         let edited = self.node().core.edit(returned, |replica, now| {
@@ -318,8 +332,8 @@ impl<S: Schema> Doc<S> {
             Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))
         });
 
-        let pending = edited.map_err(Error::from).and_then(|edited| Ok(self.node().pending(Ok(edited?))));
-        Later::new(async { Ok(pending?.await?) })
+        let pending = self.node().pending(Ok(edited??));
+        Ok(Later::new(async { Ok(pending.await?) }))
     }
 }
 

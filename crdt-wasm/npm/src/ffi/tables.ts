@@ -212,7 +212,7 @@ export const enum Wish {
   Assign = 0,
   NewItem = 1,
   SetIn = 2,
-  /** Assigns with the base of a form, and finds the losses. */
+  /** Assigns with the base of a form, and finds the losses. The ids of the items that the form has created follow the base. */
   Save = 3,
   /** Writes what a form's conflict reports. The base is what was shown, and the path follows it. */
   Again = 4,
@@ -223,7 +223,7 @@ export const enum Wish {
 export const enum Planned {
   /** The entries of a plan follow. */
   Entries = 0,
-  /** The edits are made already. */
+  /** The edits are made already. Only pairings follow. */
   Written = 255,
 }
 
@@ -235,6 +235,8 @@ export const enum PlanOp {
   Dropped = 10,
   /** A place where the plan takes away an edit that came after the base. */
   Loss = 11,
+  /** The items that a save has taken the rows of a list or a tree for. */
+  Pairing = 12,
 }
 
 /** What `tree_edit` does. */

@@ -135,7 +135,10 @@ export type Data<S extends Schema> = { readonly [K in keyof S]?: Plain<FieldOf<S
 
 /** Options of `assign` and `update`. */
 export interface AssignOptions<V> {
-  /** The snapshot that the data was made from, as in a form. Only what differs from it is written, so edits since then stay. */
+  /**
+   * The snapshot that the data was made from, as in a form. Only what differs from it is written, so edits since then stay. A further
+   * save with the same base writes only what differs from the last one.
+   */
   base?: V;
 }
 

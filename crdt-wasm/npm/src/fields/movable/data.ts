@@ -13,10 +13,11 @@ export interface NodeData<D> {
 /** The plain data that a tree takes. */
 export type TreeData<D> = { readonly [top in TreeTop]?: readonly NodeData<D>[] };
 
-interface Row {
+/** @internal */
+export interface Row {
   /** The place of its data. */
   readonly at: Spot;
-  readonly id: string | undefined;
+  id: string | undefined;
   readonly depth: number;
   data?: unknown;
 }
@@ -37,6 +38,9 @@ interface Level {
 
 /** @internal It checks the form of the nodes. */
 export function outlinesOf(at: Spot, data: unknown): Outlines {
+  // The base of a form that was saved before. Callers change the rows, so they get copies.
+  if (data instanceof Outlines) return new Outlines(TOPS.flatMap((top) => data.tops.filter(([name]) => name === top)).map(([top, rows]) => [top, rows.map((row) => ({ ...row, id: row.id && at.core.moves.reduce(movedId, row.id) }))]));
+
   const [tops, ids] = [at.entries(data), new Set<unknown>(TOPS)];
   for (const top of tops.keys()) if (!TOPS.includes(top as TreeTop)) throw at.below(top).refusal("a tree has only root, bin and strays");
   return new Outlines(TOPS.filter((top) => tops.get(top) !== undefined).map((top) => [top, rowsOf(at, top, tops.get(top), ids)]));

@@ -2,9 +2,10 @@
 import { Reader } from "../../base/bytes.js";
 import { isMap } from "../../base/foreign.js";
 import { readValue, type Value } from "../../base/values.js";
+import { movedId } from "../../ffi/moves.js";
 import { answerOf, bytesOf, refused, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
-import { counterOf, readId } from "../ids.js";
+import { bytesOfId, counterOf, readId } from "../ids.js";
 import { checkedBlocks, moments, planRichText } from "../rich/assign.js";
 import { equal } from "../rich/blocks.js";
 import type { RichTextField } from "../rich/field.js";
@@ -17,6 +18,7 @@ import { isAbove } from "../undo.js";
 import { pruned } from "./prune.js";
 import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
 import { type FormConflict, SaveReport } from "./report.js";
+import { copyOf, type Saved } from "./saves.js";
 import { DataWriter } from "./write.js";
 import { Planned, PlanOp, StepType, Wish } from "../../ffi/tables.js";
 
@@ -38,38 +40,67 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
     if (!isPlainObject(options) || Object.keys(options).some((name) => name !== "base")) throw at.refusal("the second argument must be { base }");
     // An empty register has the snapshot `undefined`. For other fields, that means no base.
     const base = "base" in options && at.type.kind === "lwwRegister" ? options.base : (options.base ?? field.current());
-    if (base === data) return;
-    const wish = "base" in options && base === options.base ? Wish.Save : Wish.Assign;
-    const planned = ([was, is]: readonly unknown[], report: SaveReport) => plan(field, at, wish, new DataWriter(field.core.moves).write(at, was), new DataWriter().write(at, is), report);
-    const [root, report] = [field.settled(), new SaveReport(field)];
-    const write = planned(pruned(at, base, data), report);
-    // The report of a dropped change has the whole item.
-    if (report.dropped.splice(0).length > 0) {
-      const whole = new SaveReport(field);
-      whole.mayWrite = false;
-      planned([base, data], whole);
-      report.dropped.push(...whole.dropped);
-    }
-    write(root);
-    report.tell();
+    if ("base" in options && base === options.base) save(field, at, base, data);
+    else if (base !== data) write(field, at, Wish.Assign, { base, ownNodes: [] }, data).tell();
   });
+}
+
+/** Saves a form. If it was saved before, this starts from that save. */
+function save(field: Base<unknown>, at: Spot, base: unknown, data: unknown): void {
+  const { saves, isDrafting } = field.core;
+  // The function of a commit may run again, or be refused.
+  const last = (isDrafting ? undefined : saves.last(field, base, data)) ?? { base, ownNodes: [] };
+  if (last.base === data) return;
+
+  const report = write(field, at, Wish.Save, last, data);
+  if (!isDrafting) {
+    const copy = copyOf(data);
+    const { nextBase } = report;
+    const saved = nextBase.of(at, { base: last.base, data: copy, now: field.current(), isComplete: false });
+    saves.add(field, base, copy, { base: saved, ownNodes: [...last.ownNodes, ...nextBase.ownNodes] });
+  }
+  report.tell();
+}
+
+/** Writes what differs between a base and some data. */
+function write(field: Base<unknown>, at: Spot, wish: Wish, { base, ownNodes }: Saved, data: unknown): SaveReport {
+  const { moves } = field.core;
+  const planned = ([was, is]: readonly unknown[], report: SaveReport) => {
+    const from = new DataWriter(moves).write(at, was);
+    for (const id of ownNodes) from.to.raw(bytesOfId(moves.reduce(movedId, id)));
+    return plan(field, at, wish, from, new DataWriter().write(at, is), report);
+  };
+
+  const root = field.settled();
+  const report = new SaveReport(field);
+  const run = planned(pruned(at, base, data), report);
+
+  // The report of a dropped change has the whole item.
+  if (report.dropped.splice(0).length > 0) {
+    const whole = new SaveReport(field);
+    whole.mayWrite = false;
+    planned([base, data], whole);
+    report.dropped.push(...whole.dropped);
+  }
+  run(root);
+  return report;
 }
 
 /** Reports a form's changes of a place that is gone, so that they are kept even if nobody catches the error. */
 function reportDropped(field: Base<unknown>, data: unknown, base: unknown): void {
-  const [report, written] = [new SaveReport(field), copyOf(field.type, data, base)];
+  const [report, written] = [new SaveReport(field), completed(field.type, data, base)];
   if (data === base || (!isMap(written) && equal(written, base))) return;
   report.dropped.push([field.path as Key[], written]);
   report.tell();
 }
 
 /** Copies the data of a form, which may be reactive and go on changing. The fields that it leaves out are those of the base. */
-function copyOf(type: AnyType | undefined, data: unknown, base?: unknown): unknown {
-  if (Array.isArray(data)) return data.map((item) => copyOf(undefined, item));
+function completed(type: AnyType | undefined, data: unknown, base?: unknown): unknown {
+  if (Array.isArray(data)) return data.map((item) => completed(undefined, item));
   if (!isPlainObject(data) && !isMap(data) && !(data instanceof TreeMap)) return data;
   const seen = (type?.fields ? base : undefined) as Record<string, unknown> | undefined;
   const entries = isPlainObject(data) ? Object.entries({ ...seen, ...data }) : [...(data as Map<string, unknown>)];
-  const copies = entries.map(([name, part]) => [name, copyOf(type?.fields?.[name], part, seen?.[name])] as const);
+  const copies = entries.map(([name, part]) => [name, completed(type?.fields?.[name], part, seen?.[name])] as const);
   return isPlainObject(data) ? Object.fromEntries(copies) : new Map(copies);
 }
 
@@ -148,9 +179,9 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
   if (mayWrite) asked.settled().change((_, handle) => ((from = ask(handle)), 0));
   else from = asked.reach(ask);
   const code = from.byte();
-  if (code === Planned.Written) return () => false;
-  for (const restore of checkpoints) restore();
-  if (code !== Planned.Entries) {
+  if (code === Planned.Written && from.done) return () => false;
+  if (code !== Planned.Written) for (const restore of checkpoints) restore();
+  if (code !== Planned.Entries && code !== Planned.Written) {
     const [why, [path]] = [from.blockText(), named(at.type, readValue(from) as Value[])];
     throw at.shownAs(() => [...at.shownPath, ...path]).refusal(why, refused(code).code);
   }
@@ -170,6 +201,10 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
       report?.dropped.push([[...at.path, ...names] as Key[], assignable(type, readData(rest))]);
       continue;
     }
+    if (bytes[0] === PlanOp.Pairing) {
+      report?.nextBase.readPairing(report.pathOf(path), new Reader(bytes, 1));
+      continue;
+    }
     if (bytes[0] === PlanOp.Loss) {
       report?.readLoss(path, new Reader(bytes, 1), base);
       continue;
@@ -183,19 +218,22 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     const numbers = new Reader(bytes, 1);
     const [was, is] = [base.rich[readIndex(numbers)], next.rich[readIndex(numbers)]];
     const [spot, now] = [(is ?? was)?.[0] ?? at, report && path.reduce(below, asked).current()];
-    const write = planRichText(spot, [was?.[1], now, is?.[1]]);
-    if (!write) continue;
-    writes.push([path, write]);
+    const writeText = planRichText(spot, [was?.[1], now, is?.[1]]);
+    if (!writeText) continue;
+    writes.push([path, (field) => {
+      const saved = writeText(field);
+      if (wish === Wish.Save) report?.nextBase.addRichText(field.path as Key[], saved());
+    }]);
     if (wish === Wish.Save && was && was[1] !== now) report?.watchRichText(path, checkedBlocks(spot, was[1], 0), checkedBlocks(spot, is?.[1], 0));
   }
   return (root) => {
     let hasRemoved = false;
-    for (const [path, write, runs] of writes) {
+    for (const [path, edit, runs] of writes) {
       const field = path.reduce(below, root);
-      if (typeof write === "function") write(field as RichTextField);
+      if (typeof edit === "function") edit(field as RichTextField);
       else {
         const run = (doc: number, handle: number) => {
-          const made = answerOf(seam.write_planned(doc, handle, write, runs!));
+          const made = answerOf(seam.write_planned(doc, handle, edit, runs!));
           hasRemoved = made.byte() === 1;
           while (!made.done) created.push(readId(made));
           return 0;

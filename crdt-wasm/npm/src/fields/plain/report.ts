@@ -13,6 +13,7 @@ import { hasAdditions, removesUnseen } from "../rich/parts.js";
 import { isPlainObject, Spot } from "../spot.js";
 import type { Key } from "../tree.js";
 import { named, type RawStep, readData, readIndex, readPath } from "./read.js";
+import { NextBase } from "./saved.js";
 import type { DataWriter } from "./write.js";
 
 type Path = readonly Key[];
@@ -42,6 +43,8 @@ export class SaveReport {
   mayWrite = true;
   /** The form's data for each item that was removed since the base. */
   readonly dropped: [path: Path, data: unknown][] = [];
+  /** Gathers what the next save of the form needs to know. */
+  readonly nextBase = new NextBase();
   /** The edits that the plan takes away, each with a test of what shows afterwards. */
   readonly #losses: [Loss, isLost: (shown: unknown) => boolean][] = [];
 
@@ -51,14 +54,14 @@ export class SaveReport {
   readLoss(steps: readonly RawStep[], from: Reader, base: DataWriter): void {
     const kind = KINDS[from.byte()] ?? "overruled";
     const value = readData(from);
-    const path = this.#pathOf(steps);
+    const path = this.pathOf(steps);
     const [replica, local, user] =
       from.byte() === 1 ? [from.raw(16).toHex(), from.byte() === 1, readValue(from)] : ["", false];
 
     // If rich texts follow, the loss counts only if one of them has gained something since the base.
     let isLost = from.done;
     while (!isLost && !from.done) {
-      const [text] = placeAt(this.field.core.root, this.#pathOf(readPath(from)));
+      const [text] = placeAt(this.field.core.root, this.pathOf(readPath(from)));
       isLost = hasAdditions(
         text.current() as Block[],
         checkedBlocks(Spot.of(text), base.rich[readIndex(from)]?.[1], 0),
@@ -75,7 +78,7 @@ export class SaveReport {
 
   /** Notes a rich text that the form edits, and that may have changed since the base. */
   watchRichText(steps: readonly RawStep[], base: Block[], form: Block[]): void {
-    const path = this.#pathOf(steps);
+    const path = this.pathOf(steps);
     const written = this.#read("overruled", path) as Block[];
     // The plan has a loss of its own for a word that both have changed.
     const isPlanned = () => this.#losses.filter(([loss]) => equal(loss.path, path)).length > 1;
@@ -109,7 +112,7 @@ export class SaveReport {
   }
 
   /** Converts stored steps below the assigned field to a path from the root, with the names of the schema. */
-  #pathOf(steps: readonly RawStep[]): Path {
+  pathOf(steps: readonly RawStep[]): Path {
     const stored = steps.map(({ value }) => value);
     return [...this.field.path, ...named(this.field.type, stored)[0]] as Path;
   }

@@ -14,7 +14,10 @@ export const moments = new WeakMap<object, readonly [Core, Flow]>();
 /** So many UTF-16 code units fit one insertion, whatever the characters are. */
 const TEXT_MAX = 40 << 20;
 
-export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unknown, unknown]): ((field: RichTextField) => void) | undefined {
+/** Writes a rich text. @returns a function that makes a snapshot of the written data, without what others have done since its base. */
+type Write = (field: RichTextField) => () => readonly Block[];
+
+export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unknown, unknown]): Write | undefined {
   const blocks = checkedBlocks(at, data, 0);
   if (equal(blocks, base ?? now ?? checkedBlocks(at, "", 0)) || equal(blocks, now)) return undefined;
   const [core, moment] = base === undefined || equal(base, now) ? [at.core] : (moments.get(base as object) ?? []);
@@ -22,7 +25,15 @@ export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unk
   const dialect = { knows: () => true, expands: expandsByDefault, hidesReturns: false };
   return (field) => {
     const present = field.cache.now();
-    field.write(draftOfText(moment ?? present, present, blocks), dialect);
+    const flow = field.write(draftOfText(moment ?? present, present, blocks), dialect);
+    return () => {
+      // If others have filled an empty text, the data follows their blocks.
+      const shown = flow.lines.filter(({ block }) => block);
+      const own = shown.length > blocks.length ? { ...flow, lines: shown.slice(-blocks.length) } : flow;
+      const snapshot = shownBlocks(own);
+      moments.set(snapshot, [core, own]);
+      return snapshot;
+    };
   };
 }
 
