@@ -122,6 +122,7 @@ export function useDocument<S extends Schema>(documents: Documents | undefined, 
   const [last, setLast] = useState<{ wanted: unknown; opened: Opened<S> }>();
   useEffect(() => {
     if (!wanted.documents) return undefined;
+    if (wanted.preview) wanted.preview.owner = wanted.documents;
     let isShown = true;
     const show = (opened: Opened<S>) => isShown && setLast({ wanted, opened });
     const opening = wanted.documents.open(wanted.options);

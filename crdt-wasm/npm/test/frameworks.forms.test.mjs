@@ -164,6 +164,33 @@ test("useDocument stores early edits although the component is gone, and only fo
   assert.deepEqual([await first.titleOf(), await second.titleOf()], ["plan", "Old plan"]);
 });
 
+test("edits from before the documents were there reach the next opening, but not the next user", async (context) => {
+  for (const [isLoggedOut, expected] of [[false, "Plan A"], [true, ""]]) {
+    const page = await hydrated(context, bytesOf("Plan"));
+    await act(async () => type(page.input, "Plan A"));
+    await page.render(null);
+    if (isLoggedOut) await (await slowDocuments(context)).documents.logout();
+
+    const { go, titleOf } = await slowDocuments(context);
+    go();
+    assert.equal(await titleOf(), expected);
+  }
+});
+
+test("edits from before a failed opening reach the next one", async (context) => {
+  let isBroken = true;
+  const documents = await openDocuments({ store: memoryStore(), onOpen: () => assert.ok(!isBroken, "broken") });
+  context.after(async () => await act(() => documents.dispose()));
+  const page = await hydrated(context, bytesOf("Plan"));
+  await act(async () => type(page.input, "Plan A"));
+  await page.render({ documents });
+  await rendersUntil(() => page.text().includes("broken"), "the error shows");
+
+  isBroken = false;
+  const { doc } = await documents.open({ schema, documentId: "note" });
+  assert.equal(doc.snapshot().title, "Plan A");
+});
+
 test("useDocument follows another name at once, and tells of bytes that are refused", async (context) => {
   const { documents, go } = await slowDocuments(context);
   const page = await hydrated(context, bytesOf("Plan"), documents);

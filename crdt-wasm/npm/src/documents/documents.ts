@@ -15,6 +15,7 @@ import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime
 import { CatalogConflicts } from "./conflicts.js";
 import { gated } from "./gate.js";
 import { countAsUnsent, type DocHandle, hasUnsent, Shared } from "./handle.js";
+import { dropUnsavedEdits, passUnsavedEdits } from "./preview.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 
@@ -135,6 +136,7 @@ export class Documents {
         if (!wasOpen) await this.#options.onOpen?.(shared.doc);
         this.#alive();
         if (initial) shared.doc.merge(initial);
+        passUnsavedEdits(this, id, shared.doc);
       } catch (error) {
         handle.close().catch(() => {});
         // In this turn, or the next call would get a document that `onOpen` has failed on.
@@ -412,6 +414,7 @@ export class Documents {
     this.#status = Object.freeze({ ...this.#look(), state, ...(isKept ? {} : { unsent: [] }) });
     if (isKept) this.#ids = this.ids.snapshot();
     this.#state = state;
+    dropUnsavedEdits(this);
     page.removeEventListener?.("online", this.reconnect);
     this.#changed();
     return (this.#ending = this.#closeAll());
