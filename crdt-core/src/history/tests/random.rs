@@ -24,13 +24,12 @@ fn arrange<V: Removable>(list: &mut Edit<'_, List<V>>, chance: &mut Chance, fill
         0 if len > 0 => list.remove(at..=at),
         1 | 2 if len > 0 => list.move_to(at, chance.below(len)),
         3..6 if len > 0 => fill(&mut list.at(at), chance),
-        // Lists mix new items with those of the last release.
-        6 => {
+        // The undo of a whole item's insertion also removes what others wrote in it, which `together` would refuse.
+        _ => {
             let index = chance.below(len + 1);
             list.insert_edit_wins(index);
             fill(&mut list.at(index), chance);
         }
-        _ => fill(&mut list.insert(chance.below(len + 1)), chance),
     }
 }
 
@@ -130,7 +129,7 @@ fn a_writer_alone_gets_back_every_earlier_value() {
             for at in 0..70 {
                 person.edit(|all| {
                     all.text().insert(at, "()");
-                    (0..2).for_each(|more| drop(all.board().insert(at + more)));
+                    (0..2).for_each(|more| all.board().insert_edit_wins(at + more));
                 });
             }
             person.edit(|all| {

@@ -17,6 +17,21 @@ fn with_cards(cards: &str) -> [Person; 2] {
     [a, b]
 }
 
+/// The same with cards of release `90405b14`, which any edit keeps there.
+fn with_stored_cards(cards: &str) -> [Person; 2] {
+    let [mut a, mut b] = people();
+    a.edit(|all| {
+        all.board().insert_edit_wins(0);
+        for (index, card) in cards.split(' ').enumerate() {
+            all.board().at(0).insert_edit_wins(index);
+            all.board().at(0).at(index).push(card);
+        }
+    });
+    a.history = History::new(9);
+    a.meet(&mut b);
+    [a, b]
+}
+
 fn cards(all: &All) -> String {
     let cards = all.board().iter().flatten().flat_map(|column| column.iter());
     cards.map(|card| card.map_or_default(Text::to_string)).collect::<Vec<_>>().join(" ")
@@ -53,7 +68,13 @@ fn s29_removed_text_comes_back_around_what_others_typed_inside() {
 
 #[test]
 fn s29_two_undo_the_same_removal() {
-    let mut both = with_cards("a b c");
+    // One takes back its undo. That removes a whole card again. A stored one is kept by the undo of the other one.
+    assert_eq!(after_one_redoes(with_cards("a b c")), "a c");
+    assert_eq!(after_one_redoes(with_stored_cards("a b c")), "a b c");
+}
+
+/// Both remove the second card and undo that, and meet. Returns the cards after one has redone its removal.
+fn after_one_redoes(mut both: [Person; 2]) -> String {
     let [a, b] = &mut both;
     a.edit(|all| all.tags().insert(7u64));
     a.meet(b);
@@ -68,9 +89,7 @@ fn s29_two_undo_the_same_removal() {
     let [a, b] = &mut both;
     a.meet(b);
     assert_eq!((cards(&a.state).as_str(), a.state.tags().len()), ("a b c", 1));
-
-    // One takes back its undo. That of the other one holds.
-    assert_eq!(cards(a.redo()), "a b c");
+    cards(a.redo())
 }
 
 #[test]
@@ -254,9 +273,12 @@ fn an_undo_brings_nothing_back_into_an_item_that_another_one_removed() {
 }
 
 #[test]
-fn an_inserted_item_stays_with_what_others_wrote_in_it() {
-    let [mut a, mut b] = with_cards("one");
-    a.edit(|all| all.board().at(0).push().push("two"));
+fn an_inserted_item_of_the_last_release_stays_with_what_others_wrote_in_it() {
+    let [mut a, mut b] = with_stored_cards("one");
+    a.edit(|all| {
+        all.board().at(0).insert_edit_wins(1);
+        all.board().at(0).at(1).push("two");
+    });
     a.meet(&mut b);
     b.edit(|all| all.board().at(0).at(1).push("!"));
     a.meet(&mut b);

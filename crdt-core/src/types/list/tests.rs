@@ -67,10 +67,12 @@ fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) ->
     let mut expected: Vec<Dot> = state.ids().collect();
     let choice = chance.below(12);
     let (delta, ()) = state.edit(writer, |list| match choice {
-        // Lists mix new items with those of the last release.
-        0 => list.insert_edit_wins(index),
-        1..4 => list.insert(index).add(1 + chance.below(3) as i64),
-        4 => drop(list.push()),
+        // The model of `by_entries` is that of stored items, which any data keeps there. The laws cover whole ones.
+        0..4 => {
+            list.insert_edit_wins(index);
+            list.at(index).add(1 + chance.below(3) as i64);
+        }
+        4 => list.insert_edit_wins(len),
         5 | 6 if index < len => list.at(index).add(5),
         7 if index < len => {
             list.at(index).clear();
@@ -150,7 +152,9 @@ fn history(seed: u64) {
         if chance.below(3) < 2 {
             let before = states[at].encode();
             let failed = states[at].try_edit(&mut writers[at], |list| {
-                list.push().add(7);
+                let end = list.len();
+                list.insert_edit_wins(end);
+                list.at(end).add(7);
                 list.move_to(0, list.len() - 1);
                 list.remove(..list.len() / 2);
                 list.at(usize::MAX).add(1);
@@ -355,7 +359,8 @@ impl whole::Subject for Counts {
     }
 
     fn add(edit: &mut Edit<'_, Self>, index: usize, elements: usize) {
-        (index..index + elements).for_each(|index| drop(edit.insert(index)));
+        // The planted branch has the rule of stored items. An item of the other rule would take a move.
+        (index..index + elements).for_each(|index| edit.insert_edit_wins(index));
         // Data takes dots, too, and so leaves gaps in a branch.
         edit.at(index).add(1);
     }
