@@ -190,6 +190,20 @@ test("a save that was undone or refused is written by the next one", () => {
   assert.deepEqual(doc.snapshot(), order);
 });
 
+// A rollback must call the function of `Saves.checkpoint`, or the form would count as saved.
+test("after an edit that has thrown, the next save leaves the form's data", () => {
+  const doc = shop();
+  const base = doc.snapshot();
+  const failing = () => {
+    doc.assign(order, { base });
+    throw new Error("later");
+  };
+  assert.throws(() => doc.edit(failing), /later/);
+  doc.root.stock.increment(10);
+  doc.assign(order, { base });
+  assert.deepEqual(doc.snapshot(), { ...order, stock: 13 });
+});
+
 for (const kind of ["json", "wholeJson"]) {
   for (const kept of [[], [row("call Ann")]]) {
     test(`in ${kind}, a tick does not pass to a row with nothing in common, behind ${kept.length} others`, () => {
