@@ -19,7 +19,7 @@
 //! | [`GMap`](crate::GMap) | any type, under keys that are never removed | each value follows its own type | no |
 //! | [`LwwMap`](crate::LwwMap) | plain values under keys | one write or removal wins, key by key | yes |
 //! | [`SlotMap`](crate::SlotMap) | an `LwwMap` with one result for each worker | all results stay, in one order | yes |
-//! | [`ExpiringMap`](crate::ExpiringMap) | any type with "yes" here, under keys with deadlines | the later deadline wins; removing a key wins over touching it, and loses to refreshing it | no |
+//! | [`ExpiringMap`](crate::ExpiringMap) | any type with "yes" here, under keys with deadlines | the later deadline wins; removing a key wins over touching it | no |
 //! | [`Text`](crate::Text) | text | what each replica typed stays together; a removal takes only what it has seen | yes |
 //! | [`RichText`](crate::RichText) | text with marks, blocks, embeds and tables | as in a `Text`; one value wins for each key of a mark or attribute | yes |
 //! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; removing an item wins over editing it | yes |

@@ -24,7 +24,7 @@ use super::record::{Recorder, UndoMethod, undo_method};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::migration::LackedFields;
-use crate::state::indexed::{Indexed, first_entry, runs_among};
+use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
 use crate::types::view::{self, TOO_LARGE, View};
 use crate::visibility::Located;
@@ -265,20 +265,5 @@ impl<S: DotStore> Edit<'_, S> {
         recorder.stamp = stamp;
         recorder.put_back(dots, from, &mut Copies::default())?;
         Ok(recorder.added().clone())
-    }
-
-    /// Writes copies of all entries of `removed`, a whole value that this edit has removed. An `ExpiringMap` moves a
-    /// value to a new deadline this way. If several replicas do so concurrently, each increment, character and item
-    /// still counts once. On an error, the edit is refused.
-    pub(crate) fn put_value_back(&mut self, removed: &Indexed<S>) {
-        // Only entries that are undone by dot can be copied here, as the cursor reaches just a part of the state. A
-        // value should have no others, but a faulty peer can hide a running total among the unknown fields of a struct.
-        let mut runs = runs_among(removed, &removed.live.to_dot_set());
-        runs.retain(|dots| undo_method::<S>(&first_entry(removed, *dots)) == UndoMethod::ByDot);
-
-        let mut recorder = Recorder::with_seed(removed.live.seed(), self.scope_mut());
-        if let Err(error) = recorder.put_back(&DotSet::from_iter(runs), removed, &mut Copies::default()) {
-            self.refuse(error);
-        }
     }
 }

@@ -48,50 +48,24 @@ fn assert_whole_visit(visits: &Visits, deadline: u64) {
     assert_eq!(plain::to_json(visits.get(&1, at(0)).unwrap()), expected);
 }
 
-#[test]
-fn a_refresh_wins_over_a_concurrent_removal_and_keeps_the_whole_value() {
-    let refresh = |visits: &mut crdt_core::Edit<'_, Visits>| assert!(visits.refresh(&1, at(9), ms(10)));
-    let expire = |visits: &mut crdt_core::Edit<'_, Visits>| assert_eq!(visits.remove_expired(at(10)), 1);
-    assert_whole_visit(&concurrently::<Visits>(start_visit, refresh, expire), 19);
-    assert_whole_visit(&concurrently::<Visits>(start_visit, refresh, |visits| done(visits.remove(&1))), 19);
-}
-
-#[test]
-fn concurrent_refreshes_neither_repeat_a_value_nor_let_it_grow() {
-    let mut all = [1, 2, 3].map(Replica::<Visits>::new);
-    let mut deltas = vec![all[0].edit(start_visit)];
-    let mut sizes = Vec::new();
-    for round in 0..12 {
-        for replica in &mut all {
-            deltas.iter().for_each(|delta| done(replica.merge(delta)));
-            assert_whole_visit(&replica.state, 10 + round);
-        }
-        sizes.push(all[0].state.live_len());
-        deltas =
-            all.iter_mut().map(|it| it.edit(|visits| assert!(visits.refresh(&1, at(round + 1), ms(10))))).collect();
-    }
-    assert_eq!(sizes[5], sizes[11], "{sizes:?}");
-}
-
 /// A large state travels in pieces, and a node removes expired keys between them.
 #[test]
 fn a_replica_with_a_part_of_the_state_removes_nothing_before_its_deadline() {
     let mut source = Replica::<Visits>::new(1);
     let _ = source.edit(start_visit);
-    let _ = source.edit(|visits| done(visits.refresh(&1, at(9), ms(10))));
     for dot in source.state.live() {
         let mut joiner = Replica::<Visits>::new(2);
         joiner.merge(&source.state.restrict(&DotSet::from_iter([dot])));
-        let _ = joiner.edit(|visits| assert_eq!(visits.remove_expired(at(18)), 0));
-        let _ = joiner.edit(|visits| assert_eq!(visits.remove_expired(at(19)), 1));
+        let _ = joiner.edit(|visits| assert_eq!(visits.remove_expired(at(9)), 0));
+        let _ = joiner.edit(|visits| assert_eq!(visits.remove_expired(at(10)), 1));
     }
 }
 
 #[test]
-fn an_undo_takes_back_a_refresh_and_a_removal() {
+fn an_undo_takes_back_a_touch_and_a_removal() {
     let (mut replica, mut history) = (Replica::<Visits>::new(1), History::new(5));
     let _ = replica.edit(start_visit);
-    let _ = replica.edit(|map| done(history.record(map, |map| map.refresh(&1, at(9), ms(10))).keep()));
+    let _ = replica.edit(|map| done(history.record(map, |map| map.touch(&1, at(9), ms(10))).keep()));
     let _ = replica.edit(|map| done(history.record(map, |map| map.remove_expired(at(19))).keep()));
     for deadline in [19, 10] {
         let _ = replica.edit(|map| done(history.undo(map).keep()));

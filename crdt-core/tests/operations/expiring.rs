@@ -17,7 +17,7 @@ fn at(ms: u64) -> Timestamp {
     Timestamp::new(ms, 0)
 }
 
-/// A map that was loaded, then merged, then rolled back. Its first `size` keys were due early, until a peer refreshed them.
+/// A map that was loaded, then merged, then rolled back. Its first `size` keys were due early, until a peer touched them.
 fn with_a_past(size: u64) -> (Causal<Map>, Writer) {
     let (mut map, mut writer, mut other) = (Causal::<Map>::new(), Writer::new(id(0)), Writer::new(id(1)));
     for key in 0..size + SHORT_LIVED {
@@ -25,7 +25,7 @@ fn with_a_past(size: u64) -> (Causal<Map>, Writer) {
         let _ = map.edit(&mut writer, |map| map.entry(key, at(0), ttl).add(1));
     }
     let (mut peer, mut map) = (map.clone(), Causal::<Map>::decode(&map.encode()).unwrap());
-    (0..size).for_each(|key| _ = map.merge(peer.edit(&mut other, |map| map.refresh(&key, at(1), LONG)).0));
+    (0..size).for_each(|key| _ = map.merge(peer.edit(&mut other, |map| map.touch(&key, at(1), LONG)).0));
     for key in 0..size {
         let failed = map.try_edit(&mut writer, |map| {
             map.insert(key, at(0), Duration::from_millis(5)).add(1);
@@ -43,7 +43,7 @@ pub(super) fn calls(size: u64) -> Call {
         assert!(map.len(now) == map.stored_len() && !map.is_empty(now));
         let _ = map.edit(&mut writer, |map| {
             map.entry(n, now, LONG).add(1);
-            assert!(map.refresh(&n, now, 2 * LONG) && map.touch(&n, now, 3 * LONG) && map.remove(&n) > 0);
+            assert!(map.touch(&n, now, 2 * LONG) && map.remove(&n) > 0);
             map.insert(n, now, LONG).add(1);
         });
     })

@@ -294,7 +294,7 @@ pub(super) fn types() -> Vec<Type> {
             Typed "get/contains_key/len/is_empty/entry/remove typed": typed::or_map,
             Typed "get/set/insert/remove of JSON": typed::json,
             Typed "get/set/insert/remove of whole JSON": typed::whole_json,
-            Typed "get/contains_key/deadline/len/is_empty/stored_len/entry/insert/touch/refresh/remove of expiring keys": expiring::calls,
+            Typed "get/contains_key/deadline/len/is_empty/stored_len/entry/insert/touch/remove of expiring keys": expiring::calls,
             Typed "remove_expired": expiring::removal,
             TypedAll "iter/keys/clear of expiring keys": expiring::all,
             Typed "write_json": typed::planned_json,

@@ -45,13 +45,13 @@ fn a_node_removes_the_expired_keys_of_all_fields_for_its_peers_too() {
     let fill = second.edit(|gate| {
         (0..2_500_u64).for_each(|key| gate.hits().entry(key, now, Duration::from_millis(key % 100)).add(1));
         gate.sessions().insert("over", now, Duration::from_millis(1)).write(now, "ada");
-        gate.sessions().insert("refreshed", now, Duration::from_millis(1)).write(now, "ben");
-        assert!(gate.sessions().refresh("refreshed", now, HOUR));
+        gate.sessions().insert("touched", now, Duration::from_millis(1)).write(now, "ben");
+        assert!(gate.sessions().touch("touched", now, HOUR));
     });
     fill.wait().unwrap();
     let _expiry = first.expire_keys();
     soon(|| stored(&first) == (0, 1) && stored(&second) == (0, 1));
-    let user = second.read(|gate| gate.sessions().get("refreshed", second.now())?.get().cloned());
+    let user = second.read(|gate| gate.sessions().get("touched", second.now())?.get().cloned());
     assert_eq!(user.as_deref(), Some("ben"));
 }
 

@@ -22,7 +22,6 @@ use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::dots_of;
 use crate::state::edit::fill::add_row_like;
-use crate::state::indexed::Indexed;
 use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
 use crate::state::rows::RowReader;
@@ -41,7 +40,6 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// | `entry(key, now, ttl)` | starts an empty value that expires after `ttl` | edits the value, and keeps the deadline |
 /// | `insert(key, now, ttl)` | the same | replaces the value and the deadline |
 /// | `touch(&key, now, ttl)` | returns false | keeps the key for at least `ttl` |
-/// | `refresh(&key, now, ttl)` | returns false | the same, and writes the whole value again |
 ///
 /// ```
 /// use core::time::Duration;
@@ -81,13 +79,10 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// | touch k ∥ remove k, expired or not | k is gone |
 /// | touch k ∥ edit or replace the value under k | that value, until the later deadline |
 /// | touch k until 5 ∥ touch k until 7 | k until 7 |
-/// | refresh k ∥ remove k, expired or not | k stays, with the whole value that the refresh saw |
-/// | refresh k until 5 ∥ refresh k until 7 | k until 7; each increment counts once |
-/// | refresh k ∥ edit the value under k | as if the refresh had written the value again; a register keeps its timestamp |
 /// | edit the value under k ∥ remove k | k stays until its old deadline, with that edit alone |
 ///
 /// Each write carries the deadline that its key had for the writer. Expiry never removes a write before that deadline, in
-/// whatever order deltas arrive. A refresh that extends the deadline also wins over `remove`; any other writes nothing.
+/// whatever order deltas arrive.
 ///
 /// **Wrong clocks** never make replicas diverge, but they move deadlines:
 ///
@@ -98,15 +93,12 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 ///
 /// **Cost.** Looking up a key takes O(1), and a write O(log n) in the number of keys. Removing expired keys takes that
 /// for each of them, and does not look at the others. A touch looks at the value's entries, writes one, and replaces the touches before it.
-/// A refresh writes the whole value again, and an increment of a [`Counter`](crate::Counter) then takes four entries.
-/// Outside of `crdt-sync`, which delivers edits in causal order, an increment can count twice while a refresh is missing.
 ///
 /// **Encoded** it is an `OrMap<K, OrMap<u64, V>>`, whose inner keys are deadlines in milliseconds. A
 /// [`Document`](crate::Document), JavaScript, [plain data](crate::plain) and the path of a [`Change`](crate::Change) show it
 /// in that form, with the expired keys that nobody has removed yet. A touch lies under its negated deadline, with a copy of one
 /// entry of the value, which no read of this type shows.
 ///
-/// A refresh writes values as this program's types read them, so it drops the fields of a serde value that those do not know.
 /// Values that [do not fit](crate::Causal::mismatches) at all expire only at replicas whose types they fit.
 ///
 /// **Choose** [`OrMap`] if keys stay until they are removed. An `ExpiringMap` cannot be the value of an `OrMap` or a list,
@@ -284,32 +276,6 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         let earlier = dated.touches().map_or_default(dots_of);
         self.retire_runs(&earlier);
         self.put(entry);
-        true
-    }
-
-    /// Keeps a key for at least `ttl` from now, by writing its whole value again. **That undoes concurrent removals:** a role that
-    /// another replica has just taken from a login comes back, and so does a login that was ended. Prefer [`touch`](Self::touch).
-    ///
-    /// It never shortens a deadline. Returns false, and changes nothing, if the key is missing or has expired.
-    pub fn refresh<Q>(&mut self, key: &Q, now: Timestamp, ttl: Duration) -> bool
-    where
-        K: Borrow<Q>,
-        Q: Eq + Hash + ?Sized,
-    {
-        let Some(map) = self.view() else { return false };
-        let Some((key, dated)) = map.unexpired(key, now) else { return false };
-        let wanted_ms = deadline_after(now, ttl);
-        // The earliest deadline counts: a replica that knows only that one removes its entries then.
-        if dated.deadlines_ms().next() >= Some(wanted_ms) {
-            return true;
-        }
-
-        let key = key.clone();
-        let deadline_ms = wanted_ms.max(dated.deadline_ms());
-        let dots = dots_of(&dated.value);
-        let value = Indexed::of(dated.value.clone(), map.values.values.seed()).expect("a state has no dot twice");
-        self.retire_runs(&dots);
-        self.value_until(key, deadline_ms).put_value_back(&value);
         true
     }
 

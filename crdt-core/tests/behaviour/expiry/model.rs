@@ -30,7 +30,7 @@ impl Subject for Counter {
     }
 
     fn expected(writes: &[Write]) -> u64 {
-        BTreeSet::from_iter(writes.iter().map(|write| (write.number, write.is_copy))).iter().map(|it| it.0).sum()
+        writes.iter().map(|write| write.number).sum()
     }
 }
 
@@ -57,7 +57,6 @@ struct Write {
     key: u64,
     deadline: u64,
     number: u64,
-    is_copy: bool,
     is_touch: bool,
 }
 
@@ -93,7 +92,6 @@ impl Known {
 enum Op {
     Entry,
     Insert,
-    Refresh,
     Touch,
     Remove,
     RemoveExpired,
@@ -115,7 +113,6 @@ impl Call {
         match self.op {
             Op::Entry => V::write(&mut map.entry(key, now, ttl), self.step),
             Op::Insert => V::write(&mut map.insert(key, now, ttl), self.step),
-            Op::Refresh => return map.refresh(&key, now, ttl).into(),
             Op::Touch => return map.touch(&key, now, ttl).into(),
             Op::Remove => return map.remove(&key).min(1),
             Op::RemoveExpired => return map.remove_expired(now),
@@ -126,19 +123,15 @@ impl Call {
     fn specified<V: Subject>(self, known: &Known) -> (Known, usize) {
         let Self { op, step, key, now, ttl } = self;
         let (there, deadline) = (known.value(key), known.deadline(key, now));
-        let new = |deadline| vec![Write { step, key, deadline, number: step, is_copy: false, is_touch: false }];
+        let new = |deadline| vec![Write { step, key, deadline, number: step, is_touch: false }];
         let (written, removed, answer) = match (op, deadline) {
             (Op::Entry, Some(deadline)) => (new(deadline), if V::WRITES_REPLACE { there } else { vec![] }, 0),
             (Op::Entry | Op::Insert, _) => (new(now + ttl), known.under(key), 0),
-            (Op::Refresh, Some(deadline)) if there.iter().any(|write| write.deadline < now + ttl) => {
-                let copy = |write: &Write| Write { step, deadline: deadline.max(now + ttl), is_copy: true, ..*write };
-                (there.iter().map(copy).collect(), there, 1)
-            }
             (Op::Touch, Some(deadline)) if deadline < now + ttl => {
                 let earlier = known.under(key).into_iter().filter(|write| write.is_touch);
                 (vec![Write { is_touch: true, ..new(now + ttl)[0] }], earlier.collect(), 1)
             }
-            (Op::Refresh | Op::Touch, _) => (vec![], vec![], deadline.is_some().into()),
+            (Op::Touch, _) => (vec![], vec![], deadline.is_some().into()),
             (Op::Remove, _) => (vec![], known.under(key), there.len().min(1)),
             (Op::RemoveExpired, _) => {
                 let expired = (0..KEYS).filter(|key| known.deadline(*key, now).is_none()).map(|key| known.under(key));
@@ -183,8 +176,8 @@ fn run<V: Subject>(seed: u64) -> usize {
             Op::Entry,
             Op::Entry,
             Op::Insert,
-            Op::Refresh,
-            Op::Refresh,
+            Op::Touch,
+            Op::Touch,
             Op::Touch,
             Op::Touch,
             Op::Remove,

@@ -1,4 +1,4 @@
-//! An expiring map with a refresh that meets a removal, and a merged field with two concurrent writes.
+//! An expiring map with a renewed login that meets a removal, and a merged field with two concurrent writes.
 
 use std::time::Duration;
 
@@ -32,8 +32,8 @@ pub(crate) fn write() {
 
     let mut west = east.clone();
     let (of_east, ()) = east.edit(&mut east_writer, |service| {
-        service.hits().refresh("ada", second(59), MINUTE);
-        service.logins().refresh("refreshed", second(59), MINUTE);
+        service.hits().touch("ada", second(59), MINUTE);
+        service.logins().insert("refreshed", second(59), MINUTE).write(second(59), "ada");
         service.peaks().merge((Some(Max(7)), Some(Max(1))));
     });
     let (of_west, ()) = west.edit(&mut Writer::new(id(2)), |service| {
