@@ -63,6 +63,7 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
                 RichQuestion::Resolve => {
                     out.u32(flow()?.text().utf16_at(flow()?.text().resolve(&Anchor::decode(payload)?)))
                 }
+                RichQuestion::IsWriterDerived => out.u8(doc.replica.id().is_derived().into()),
                 RichQuestion::Text => flow()?.text().chunks().for_each(|piece| out.raw(piece.as_bytes())),
             }
             Ok(())

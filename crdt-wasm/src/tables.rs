@@ -324,6 +324,7 @@ tables! {
         Anchor = 6,
         Resolve = 7,
         Text = 8,
+        IsWriterDerived = 9,
     }
 }
 

@@ -194,8 +194,8 @@ fn a_mended_typo_keeps_comments_mentions_wrappers_and_concurrent_typing() {
     };
     let mut page = Page::of(&blocks("teh", &[], "end"));
     let (base, mut offline) = (page.markdown(), page.clone());
-    let _ = page.0.edit(&mut writer(3), |body| body.main().insert(17, " now"));
-    let (typed, ()) = offline.0.edit(&mut writer(4), |body| body.main().insert(15, "X"));
+    let _ = page.0.edit(&mut writer(3), |body| body.main().insert(18, " now"));
+    let (typed, ()) = offline.0.edit(&mut writer(4), |body| body.main().insert(16, "X"));
     let mut page = page.assigned(Some(&base), &base.replace("teh", "the").replace("\nend", "\n- new\n\nend"));
     page.0.merge(typed);
     let item = json!({ "attrs": { "path": [["callout", "more"], ["bullet_list", "first"], ["list_item", "new"]] }, "content": "new" });
@@ -296,16 +296,32 @@ fn a_page_of_blocknote_gets_its_own_names() {
 }
 
 #[test]
-fn assigned_blocks_start_at_offset_zero_and_an_emptied_text_has_no_character() {
-    let mut page = Page::parsed("## Monday");
-    assert_eq!(page.0.main().text().to_string(), "Monday");
-
-    page = Page::of(&json!([]));
-    let _ = page.0.edit(&mut writer(3), |body| {
-        body.main().insert(0, "\nMonday");
-        body.main().set_block(0, "^gone", true);
-    });
+fn assigned_blocks_start_with_a_line_break_and_an_emptied_text_has_no_character() {
+    let page = Page::parsed("Monday");
+    assert_eq!(page.0.main().text().to_string(), "\nMonday");
     assert_eq!(page.markdown(), "Monday\n");
+
     let page = page.assigned(None, "");
     assert_eq!(page.0.main().text().to_string(), "");
+}
+
+#[test]
+fn programs_that_fill_one_empty_text_or_cell_keep_their_blocks_apart() {
+    let heading = json!({ "attrs": { "type": "heading" }, "content": "Monday" });
+    let paragraph = json!({ "content": "milk" });
+    let places: [fn(Json) -> Json; 2] =
+        [|blocks| blocks, |blocks| json!([{ "content": [{ "rows": [{ "cells": [{ "blocks": blocks }] }] }] }])];
+
+    for place in places {
+        let start = Page::of(&place(json!([])));
+        let mut merged = start.clone();
+        for (number, block) in [(3, &heading), (4, &paragraph)] {
+            let blocks = Value::from_json(&place(json!([block]))).unwrap();
+            let (delta, ()) = start.clone().0.edit(&mut writer(number), |body| body.assign(blocks).unwrap());
+            merged.0.merge(delta);
+        }
+
+        let orders = [json!([heading, paragraph]), json!([paragraph, heading])];
+        assert!(orders.map(|blocks| Page::of(&place(blocks)).blocks()).contains(&merged.blocks()));
+    }
 }

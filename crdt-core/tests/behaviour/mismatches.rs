@@ -331,11 +331,11 @@ fn offsets_in_utf16_and_both_spellings_of_an_id_are_understood() {
     assert_eq!((text.state.resolve_utf16(&anchor), text.state.resolve(&anchor)), (6, 5));
     let _ = rich.edit(|body| {
         body.assign(Value::from(text.state.to_string())).unwrap();
-        body.main().utf16().format(3..4, "bold", true);
-        body.main().utf16().insert_table(2, 1, 1);
+        body.main().utf16().format(4..5, "bold", true);
+        body.main().utf16().insert_table(3, 1, 1);
     });
     let all = rich.state.main().passage(..);
-    assert_eq!((&*all.text, all.marks[0].range.clone(), all.embeds[0].0), ("🙂\u{fffc} 1, two", 3..4, 1));
+    assert_eq!((&*all.text, all.marks[0].range.clone(), all.embeds[0].0), ("\n🙂\u{fffc} 1, two", 4..5, 2));
     let id = Dot::new(ReplicaId::from_u128(7), 9).unwrap();
     for spelled in [json!(id.to_id()), json!(id.to_string()), json!(id)] {
         assert_eq!(serde_json::from_value::<Dot>(spelled).unwrap(), id);

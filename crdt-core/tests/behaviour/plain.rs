@@ -173,10 +173,10 @@ fn blocks_with_a_base_keep_what_others_wrote_since() {
     let _ = here.edit(|body| plain::assign(body, NOW, Value::from("Teh plan\nBuy milk")).unwrap());
     let base = plain::read(&*here.state);
     let _ = here.edit(|body| {
-        body.main().insert(17, " today\nSleep");
-        body.main().mark(0..8, "comment:1", true, crdt_core::types::rich_text::Expand::None);
+        body.main().insert(18, " today\nSleep");
+        body.main().mark(1..9, "comment:1", true, crdt_core::types::rich_text::Expand::None);
         plain::assign_from(body, NOW, &mut base.into(), Value::from("The plan\nSell milk")).unwrap();
     });
     let all = here.state.main().passage(..);
-    assert_eq!((&*all.text, all.marks[0].range.clone()), ("The plan\nSell milk today\nSleep", 0..8));
+    assert_eq!((&*all.text, all.marks[0].range.clone()), ("\nThe plan\nSell milk today\nSleep", 1..9));
 }

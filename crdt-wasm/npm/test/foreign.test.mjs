@@ -103,7 +103,7 @@ for (const [name, stateOf] of Object.entries(STATES)) {
     meet(ann, bob);
     const { base, cards } = stateOf({ base: ann.snapshot(), cards: ann.root.cards.snapshot() });
     bob.root.cards.insert(0, { title: "Rice" });
-    bob.root.rich.insert(5, "!");
+    bob.root.rich.insert("\nHello".length, "!");
     meet(ann, bob);
     const form = structuredClone({ cards: base.cards, rich: base.rich });
     form.cards[1].done = true;

@@ -290,7 +290,7 @@ for (const [name, [type, data, edit, fill, kind], author] of [
   ["a count beside a correction", [t.pnCounter(), 0, (x) => x.increment(2), () => 7, "overruled"], "Bob"],
   ["a word that both have replaced", [t.text(), "Draft", (x) => x.update("Budget"), () => "Plan", "overruled"], "Bob"],
   ["a word of a rich text that both have replaced", [t.richText(), "Draft", (x) => x.assign("Budget"), () => "Plan", "overruled"], "Bob"],
-  ["a number in a rich text that both have extended", [t.richText(), "10 kg", (x) => x.insert(0, "1"), () => "100 kg", "overruled"]],
+  ["a number in a rich text that both have extended", [t.richText(), "10 kg", (x) => x.insert(1, "1"), () => "100 kg", "overruled"]],
   ["a cleared register", [t.lwwRegister(), "old", (x) => x.clear(), () => "Ann's", "overruled"]],
   ["a value of an mvRegister", [t.mvRegister(), ["old"], (x) => x.set("Bob's"), () => [], "overruled"], "Bob"],
   ["a value of an lwwMap", [t.lwwMap(), { a: 1, b: 1 }, (x) => x.set("a", 2), () => ({ a: 3, b: 1 }), "overruled"], "Bob"],
@@ -336,7 +336,8 @@ test("what was typed into a rich text since the base is shown or reported", asyn
   await forSeeds(120, async (make) => {
     const table = (cells) => ({ content: [{ rows: cells.map((blocks) => ({ cells: [{ blocks }] })) }] });
     const [cells, lines] = [make.some(make.token, 2), make.some(make.token, 1).map((content) => ({ content }))];
-    const type = (x) => make.of([x, x.tables()[0].cell(make.below(cells.length), 0)]).insert(2, make.token());
+    const typeInto = (flow) => flow.insert(`${flow}`.startsWith("\n") ? 3 : 2, make.token());
+    const type = (x) => typeInto(make.of([x, x.tables()[0].cell(make.below(cells.length), 0)]));
     const fill = () => [...lines.slice(make.below(2)), ...make.of([[], [table(cells.toSpliced(make.below(cells.length), 1))]])];
     const { ann, x, before, told } = await story(t.richText(), [...lines, table(cells)], type, fill);
     const typed = without(tokensOf(before), tokensOf([lines, cells]));

@@ -123,7 +123,7 @@ test("what an editor begins stays apart from assigned blocks, a string and inser
   }
 });
 
-test("what code assigns starts at offset zero, and an emptied text has no character", async () => {
+test("an emptied text has no character, and what code assigns to it starts with a line break", async () => {
   const doc = replica(1);
   const { body } = doc.root;
   const phone = await EDITORS.TipTap(doc);
@@ -132,7 +132,32 @@ test("what code assigns starts at offset zero, and an emptied text has no charac
   body.assign([]);
   assert.equal(`${body}`, "");
   body.assign([MONDAY, MILK]);
-  assert.equal(`${body}`, "Monday\nmilk");
+  assert.equal(`${body}`, "\nMonday\nmilk");
+});
+
+test("programs that fill one empty text or cell keep their blocks apart", () => {
+  const places = [
+    { start: [], wrap: (blocks) => blocks, read: (doc) => doc.root.body.snapshot() },
+    { start: tableOf({}), wrap: (blocks) => tableOf({ blocks }), read: (doc) => cellsOf(doc)[0].blocks },
+  ];
+  for (const { start, wrap, read } of places) {
+    for (const ids of ORDERS) {
+      const origin = replica(3);
+      origin.root.body.assign(start);
+      const [one, other] = ids.map((id) => replica(id, origin));
+      const base = origin.root.body.snapshot();
+      one.root.body.assign(wrap([MONDAY]));
+      other.root.body.assign(wrap([MILK]));
+      meet(one, other);
+      assert.deepEqual(read(one).toSorted((a, b) => textOf(b).length - textOf(a).length), [MONDAY, MILK]);
+
+      origin.root.body.assign(wrap([MONDAY]));
+      origin.root.body.assign(wrap([MILK]), { base });
+      assert.deepEqual(read(origin), [MONDAY, MILK]);
+      origin.root.body.assign(wrap([MILK, MILK]), { base });
+      assert.deepEqual(read(origin), [MONDAY, MILK, MILK]);
+    }
+  }
 });
 
 test("a form that fills an empty text follows what another has written", () => {

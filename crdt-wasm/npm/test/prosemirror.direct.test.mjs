@@ -123,7 +123,7 @@ test("a line that loses its embed becomes the block that it now fits", async () 
     await settle();
     assert.equal(`${view.state.doc}`, 'doc(title, paragraph("ab", image))');
     if (isLocal) view.dispatch(view.state.tr.delete(5, 6));
-    else doc.root.body.delete(2, 1);
+    else doc.root.body.delete("\nab".length, 1);
     await settle();
     assert.equal(`${view.state.doc}`, 'doc(title("ab"))');
   }

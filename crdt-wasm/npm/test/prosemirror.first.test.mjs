@@ -97,7 +97,7 @@ for (const [name, layout] of Object.entries(LAYOUTS)) {
     eachSeed(60, (seed) => {
       const int = chance(seed);
       return play(layout, "abc", [[1, 3], [3, 1], [3, 1, 4]][int(3)], function* (views) {
-        // The manual's table has what can go wrong in a text that code has begun, when a block comes before the first one. So only one
+        // The manual's table has what can go wrong in a text that a seed has begun, when a block comes before the first one. So only one
         // editor adds blocks at the very top, and all merge before and after an edit that removes such a "\n".
         const [adder, displaced] = [int(views.length), new Set()];
         const meeting = [...views.keys(), ...views.keys()].flatMap((at) => [[0, "merge", at], [at, "merge", 0]]);

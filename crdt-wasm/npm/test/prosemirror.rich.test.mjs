@@ -283,9 +283,9 @@ test("setContent keeps the words that stay, and what others type in them", async
   meet(mine, theirs);
   const view = await editor(mine, schema);
   view.dispatch(view.state.tr.replaceWith(0, view.state.doc.content.size, ["new", "one two", "six ten"].map((text) => schema.node("paragraph", null, schema.text(text)))));
-  theirs.root.body.insert(6, "X");
+  theirs.root.body.insert("\none tw".length, "X");
   meet(mine, theirs);
-  assert.equal(`${mine.root.body}`, "new\none twXo\nsix ten");
+  assert.equal(`${mine.root.body}`, "\nnew\none twXo\nsix ten");
 });
 
 test("a schema that checks nothing itself gets no script from peers", () => {

@@ -129,7 +129,7 @@ test("assign with a base leaves what others did since", () => {
   const { body } = make().root;
   body.assign([block({}, text("one two")), block({}, table(["a", "b"]))]);
   const base = body.snapshot();
-  body.insert(0, "zero\n");
+  body.insert(1, "zero\n");
   body.tables()[0].insertColumns(0);
   const next = [block({}, text("one "), text("six", { bold: true })), block({}, table(["new", "row"], ["a", "b"]))];
   assert.throws(() => body.assign(next, { base: structuredClone(base) }), /no copy/);
@@ -141,7 +141,7 @@ test("text in a table that another one removed shows at the end, where it can be
   const [a, b] = [make(), make()];
   a.root.body.assign([block({}, table(["a", "b"])), block({}, text("end"))]);
   meet(a, b);
-  a.root.body.delete(0, 2);
+  a.root.body.delete(1, 2);
   b.root.body.tables()[0].cell(0, 1).insert(1, "X");
   meet(a, b);
   const left = [block({}, text("end")), block({}, table(["X"]))];
@@ -156,7 +156,7 @@ test("a removed table goes with its last letter, also if its row and column are 
   const [a, b] = [make(), make()];
   a.root.body.assign([block({}, table(["a"]))]);
   meet(a, b);
-  a.root.body.delete(0, 1);
+  a.root.body.delete(1, 1);
   const [grid] = b.root.body.tables();
   grid.insertRows(0);
   grid.insertColumns(0);

@@ -201,8 +201,10 @@ pub(super) fn sole_writer(leaf: View<'_>, is_relevant: &dyn Fn(&Snapshot) -> boo
         return register.winner().map(|(dot, _)| dot);
     }
 
+    let ignored = if let Node::RichText(text) = node { text.beginnings() } else { DotSet::new() };
     let mut dots = Vec::new();
     node.visit(&mut |run, place| match node.entry(run.first(), &place) {
+        _ if ignored.contains(run.last()) => {}
         NodeEntry::OrSet(it) | NodeEntry::MvRegister(it) | NodeEntry::RwSet((it, _)) | NodeEntry::LwwMap((it, ..))
             if !is_relevant(&Snapshot::from(&it)) => {}
         _ => dots.push(run.first()),

@@ -90,14 +90,7 @@ impl Edit<'_, RichText> {
             stray.embed.iter().for_each(|(key, value)| main.set_embed(end + 1, key, value.clone()));
         }
 
-        // Others may have filled a text that was empty in the base. The data is then appended to their blocks, and
-        // joins none of them. For that, the stored blocks stand in for the base.
-        let has_content = |blocks: &[Block]| blocks.iter().any(|block| !block.content.is_empty());
-        if base.len() == 1 && !has_content(base) && has_content(&now) && has_content(next) {
-            main.assign([&now, &now, &[&now, next].concat()]);
-        } else {
-            main.assign([&now, base, next]);
-        }
+        main.assign_shared([&now, base, next]);
 
         // If the data is one empty block, the flow should count as empty, and a leftover `\n` would prevent that.
         if is_blank(next) {
@@ -154,7 +147,12 @@ impl Edit<'_, RichText> {
                 }
 
                 changes(&seen.attrs, &wanted.attrs).for_each(|(key, value)| flow.set_attribute(key, value));
-                flow.assign([&stored.blocks, &seen.blocks, &wanted.blocks]);
+                let blocks = [&stored.blocks[..], &seen.blocks, &wanted.blocks];
+                if base.is_empty() {
+                    flow.assign(blocks);
+                } else {
+                    flow.assign_shared(blocks);
+                }
 
                 // Any character in a covered cell would split the merged one.
                 if next[y].cells[x].is_none() {
@@ -238,6 +236,26 @@ fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
 }
 
 impl FlowEdit<'_, '_> {
+    /// Assigns the blocks of a flow that others may fill, too. That is any flow but a cell of a new table. The blocks of
+    /// writers who each fill an empty flow stay apart.
+    fn assign_shared(&mut self, [now, base, next]: Sides<'_, Block>) {
+        // If others have filled it since the base, the data is appended to their blocks. For that, the stored blocks
+        // stand in for the base.
+        let has_content = |blocks: &[Block]| blocks.iter().any(|block| !block.content.is_empty());
+        if base.len() == 1 && !has_content(base) && has_content(now) && has_content(next) {
+            return self.assign([now, now, &[now, next].concat()]);
+        }
+
+        // All replicas share the first line, so the first block gets a `\n` of its own. Seeds and migrations keep the
+        // bytes of earlier releases.
+        let begins = is_blank(now) && is_blank(base) && !is_blank(next) && self.view().text.is_empty();
+        if begins && !self.edit.replica().is_derived() {
+            self.set_block(0, GONE, true);
+            self.insert(0, "\n");
+        }
+        self.assign([now, base, next]);
+    }
+
     /// Assigns the blocks of this flow: its text, its marks, the attributes of blocks and embeds, and its tables.
     fn assign(&mut self, sides @ [now, base, next]: Sides<'_, Block>) {
         if base == next {

@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 use super::intervals::compare;
 use super::style::{GONE, Held, Shape, Style};
 use super::window::Window;
-use super::{Flow, FlowEdit};
+use super::{Flow, FlowEdit, RichText};
 use crate::types::sequence::Name;
 use crate::{Dot, DotSet, Fields, ReplicaId, Value};
 
@@ -176,6 +176,22 @@ impl<'a> Window<'a> {
 fn is_moved(style: &Style, copy: u64, of_first: &[&Held]) -> bool {
     copy == (style.epoch() + 1).wrapping_mul(EPOCH) + FROM_FIRST
         && top_rank(of_first, style.name()) > Some(copy - FROM_FIRST)
+}
+
+impl RichText {
+    /// Returns the entries that only give a first block its own `\n`, and so say nothing about who wrote the content.
+    pub(crate) fn beginnings(&self) -> DotSet {
+        let mut dots = DotSet::new();
+        for flow in core::iter::once(&self.main).chain(&self.others) {
+            for held in flow.styles_of(Shape::FirstBlock) {
+                if held.style.key == GONE && flow.text.chunks().next().is_some_and(|text| text.starts_with('\n')) {
+                    dots.insert(held.dot);
+                    dots.extend(flow.origin_runs(0..1).first().map(|run| run.first()));
+                }
+            }
+        }
+        dots
+    }
 }
 
 impl Flow {

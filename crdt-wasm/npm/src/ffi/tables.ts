@@ -289,4 +289,5 @@ export const enum RichQuestion {
   Anchor = 6,
   Resolve = 7,
   Text = 8,
+  IsWriterDerived = 9,
 }

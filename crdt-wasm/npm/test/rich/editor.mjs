@@ -6,12 +6,15 @@ import { EditorState } from "prosemirror-state";
 /** A replica with a chosen id, which may be that of its source. */
 export function replica(id, source) {
   const doc = createDoc({ schema: { body: t.richText() }, documentId: "rich", initial: source?.encode() });
-  doc.inside.machine.adopt(new Uint8Array(16).fill(id), 1);
+  // The last byte stays zero, as an id of ones writes as a seed does.
+  doc.inside.machine.adopt(new Uint8Array(16).fill(id, 0, 15), 1);
   return doc;
 }
 
+/** A replica whose first block is on the first line, as after a seed. That is the harder case for editors. */
 export function holding(id, node) {
   const doc = replica(id);
+  doc.root.body.insert(0, "\u0001");
   doc.root.body.assign(blocksOf(node));
   return doc;
 }

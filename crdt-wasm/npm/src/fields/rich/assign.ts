@@ -1,10 +1,11 @@
 // Checks plain data for a rich text, and finds what differs from a moment of it.
 import { utf8 } from "../../base/bytes.js";
+import { RichQuestion } from "../../ffi/tables.js";
 import type { Core } from "../core.js";
 import { match } from "../plain/compare.js";
 import { isPlainObject, type Spot } from "../spot.js";
 import { type Attrs, type Block, CELLS_MAX, COLUMNS_MAX, commonEnds, EMBED, equal, expandsByDefault, type Inline, NESTING_MAX, NONE, only, TABLE_LIMITS, type TableRow, without } from "./blocks.js";
-import { alignByWords, type Draft, emptied, type GridDraft, type Token, tokensOf } from "./draft.js";
+import { alignByWords, behindFirstLine, type Draft, emptied, type GridDraft, isUnwritten, type Token, tokensOf } from "./draft.js";
 import type { RichTextField } from "./field.js";
 import { BLANK, type Flow, plainBlocks, plainCell, type Table } from "./lines.js";
 
@@ -25,7 +26,9 @@ export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unk
   const dialect = { knows: () => true, expands: expandsByDefault, hidesReturns: false };
   return (field) => {
     const present = field.cache.now();
-    const flow = field.write(draftOfText(moment ?? present, present, blocks), dialect);
+    const seen = moment ?? present;
+    const isEmptied = seen.lines === present.lines && !present.lines[0]!.block && equal(blocks, [BLANK.block]);
+    const flow = field.write(isEmptied ? emptied(present) : draftOfShared(field, seen, present, blocks), dialect);
     return () => {
       // If others have filled an empty text, the data follows their blocks.
       const shown = flow.lines.filter(({ block }) => block);
@@ -40,19 +43,25 @@ export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unk
 const shownBlocks = ({ lines }: Flow) => plainBlocks(lines.map(({ block }) => block));
 const hasContent = (blocks: readonly Block[]) => blocks.some(({ content }) => content.length > 0);
 
-/** The draft for a main text, which others may have filled since the base. As in crdt-core. */
-function draftOfText(base: Flow, now: Flow, blocks: readonly Block[]): Draft {
-  if (base.lines === now.lines) {
-    const isEmptied = !now.lines[0]!.block && equal(blocks, [BLANK.block]);
-    return isEmptied ? emptied(now) : draftOf(base, blocks);
+/**
+ * The draft for a flow that others may fill, too. That is any flow but a cell of a new table. The blocks of writers who each fill an
+ * empty flow stay apart. As in crdt-core.
+ */
+function draftOfShared(field: RichTextField, base: Flow, now: Flow, blocks: readonly Block[]): Draft {
+  // Seeds and migrations keep the bytes of earlier releases.
+  const begins = isUnwritten(base) && isUnwritten(now) && !equal(blocks, [BLANK.block]);
+  if (begins && field.stored.ask(RichQuestion.IsWriterDerived).byte() === 0) {
+    return behindFirstLine({ base, from: 0, to: 1, olds: [], news: newTokens(field, blocks) });
   }
+  if (base.lines === now.lines) return draftOf(field, base, blocks);
 
   const seen = shownBlocks(base);
-  if (seen.length !== 1 || hasContent(seen) || !hasContent(blocks)) return draftOf(base, blocks);
+  if (seen.length !== 1 || hasContent(seen) || !hasContent(blocks)) return draftOf(field, base, blocks);
 
-  // Others may have filled a text that was empty in the base. The data then follows their blocks, and joins none of them.
+  // If others have filled it since the base, the data follows their blocks.
   const shown = shownBlocks(now);
-  return hasContent(shown) ? draftOf(now, [...shown, ...blocks]) : draftOf(base, blocks);
+  if (!hasContent(shown)) return draftOf(field, base, blocks);
+  return { ...draftOf(field, now, [...shown, ...blocks]), ownLines: blocks.length };
 }
 
 export function checkedText(at: Spot, text: unknown): string {
@@ -130,25 +139,30 @@ function checkedRows(at: Spot, data: unknown, depth: number): TableRow[] {
 
 const spanOf = ({ rowspan = 1, colspan = 1 }: Attrs) => [rowspan, colspan] as [number, number];
 
-function draftOf(base: Flow, blocks: readonly Block[]): Draft {
+function draftOf(field: RichTextField, base: Flow, blocks: readonly Block[]): Draft {
   const lines = base.lines.filter(({ block }) => block);
   const [head, most] = commonEnds(lines, blocks, (line, block) => line.id >= 0 && equal(line.block, block));
   // Nothing can be put before the start of the first line, so that takes part.
   const tail = Math.min(most, Math.max(lines.length - 1, 0), blocks.length - 1);
-  const [olds, news] = [tokensOf(lines.slice(head, lines.length - tail)), [] as Token[]];
-  for (const { attrs, content } of blocks.slice(head, blocks.length - tail)) {
-    news.push({ char: "\n", attrs, marks: NONE });
-    for (const { text = EMBED, embed = NONE, marks, rows } of content) {
-      for (const char of text) news.push({ char, attrs: embed, marks });
-      const token = news.at(-1)!;
-      if (rows) token.grid = () => gridOf(token.old?.table, rows);
-    }
-  }
+  const [olds, news] = [tokensOf(lines.slice(head, lines.length - tail)), newTokens(field, blocks.slice(head, blocks.length - tail))];
   alignByWords(olds, news);
   return { base, from: head, to: tail ? base.lines.indexOf(lines.at(-tail)!) : base.lines.length, olds, news };
 }
 
-function gridOf(base: Table | undefined, rows: readonly TableRow[]): GridDraft {
+function newTokens(field: RichTextField, blocks: readonly Block[]): Token[] {
+  const news: Token[] = [];
+  for (const { attrs, content } of blocks) {
+    news.push({ char: "\n", attrs, marks: NONE });
+    for (const { text = EMBED, embed = NONE, marks, rows } of content) {
+      for (const char of text) news.push({ char, attrs: embed, marks });
+      const token = news.at(-1)!;
+      if (rows) token.grid = () => gridOf(field, token.old?.table, rows);
+    }
+  }
+  return news;
+}
+
+function gridOf(field: RichTextField, base: Table | undefined, rows: readonly TableRow[]): GridDraft {
   const [olds, news] = [base?.cells.map((cells) => cells.map(plainCell)) ?? [], rows.map(({ cells }) => cells)];
   const columnsOf = (all: typeof news) => all[0]?.map((_, column) => all.map((cells) => cells[column])) ?? [];
   return {
@@ -157,7 +171,8 @@ function gridOf(base: Table | undefined, rows: readonly TableRow[]): GridDraft {
     span: (row, column) => (news[row]![column] ? spanOf(news[row]![column].attrs) : null),
     cell(row, column, flow) {
       const { attrs, blocks } = news[row]![column]!;
-      return { ...draftOf(flow, blocks), attrs: [without(flow.attrs, "span"), without(attrs, "rowspan", "colspan")] };
+      const draft = base ? draftOfShared(field, flow, field.cache.flow(flow.id), blocks) : draftOf(field, flow, blocks);
+      return { ...draft, attrs: [without(flow.attrs, "span"), without(attrs, "rowspan", "colspan")] };
     },
   };
 }

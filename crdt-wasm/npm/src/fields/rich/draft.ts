@@ -35,6 +35,8 @@ export interface Draft {
   readonly root?: Flow | undefined;
   /** Whether it comes from {@link behindFirstLine}. */
   readonly skipsFirstLine?: boolean;
+  /** How many lines at the end its writer knows of, if the others were written since its base. A later save must not remove those. */
+  readonly ownLines?: number;
   /** Only an editor knows which blocks change lines. This runs before the text is written, and its result afterwards. */
   readonly handOver?: (stored: Stored, places: ReadonlyMap<number | undefined, number>) => (offsets: Offsets) => void;
 }

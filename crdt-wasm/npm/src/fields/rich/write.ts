@@ -29,8 +29,7 @@ export class Writing {
     const { base, from, to, news, attrs = [NONE, NONE] } = draft;
     this.#check(draft);
     const found = this.#find(draft);
-    // The first line stays gone after an undo. It would come back as an empty block above what others have written since.
-    if (draft.skipsFirstLine) this.stored.field.core.unrecorded(() => this.stored.set(RichAction.Block, base.id, 0, 0, [[GONE, true]]));
+    if (draft.skipsFirstLine) this.#skipFirstLine(base.id);
     const handedOver = draft.handOver ? draft.handOver(this.stored, found[0]) : keepFirstLine(draft);
     const strays = this.#adoptStrays(draft);
     const offsets = this.#text(draft, found);
@@ -48,8 +47,24 @@ export class Writing {
     const tables = news.filter(({ grid }) => grid).map((token) => [token, this.#table(token.table!, strays.get(token) ?? token.grid!())] as const);
     return () => {
       for (const [token, table] of tables) token.table = table();
-      return { id: base.id, identity: base.identity, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
+      const lines = base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to));
+      const known = draft.ownLines ? lines.slice(-draft.ownLines) : lines;
+      return { id: base.id, identity: base.identity, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: known };
     };
+  }
+
+  /**
+   * The first line stays gone after an undo, as it would come back as an empty block above what others have written since. But in a
+   * cell or under a key, the attribute that says so would keep the table or the key there.
+   */
+  #skipFirstLine(id: string): void {
+    const { field } = this.stored;
+    const skip = () => this.stored.set(RichAction.Block, id, 0, 0, [[GONE, true]]);
+
+    let around = field.up;
+    while (around?.type.kind === "struct") around = around.up;
+    if (id || around) skip();
+    else field.core.unrecorded(skip);
   }
 
   /** An edit cannot be taken back halfway. So what is too large, such as a pasted image, is refused before the text changes. */
