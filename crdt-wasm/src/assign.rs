@@ -177,6 +177,7 @@ fn bytes_of((path, op): &Write) -> usize {
     let of_op = match op {
         plain::Op::Write(Some(value)) | plain::Op::Insert(value) | plain::Op::Create(.., value) => of_value(value),
         plain::Op::Put(step, value) => of_step(step) + of_value(value),
+        plain::Op::Tuple(numbers) => numbers.len() * WRITE_BYTES,
         plain::Op::Splice(splices) => splices.iter().map(|splice| splice.text.len()).sum(),
         _ => 0,
     };

@@ -81,6 +81,7 @@ impl Doc {
     /// of a node, or the key. Returns `None` if the data cannot be a row, or if its place is not there.
     fn plan_row(&self, handle: u32, at: &[u8], index: usize, data: &Snapshot) -> Result<Option<Patch>, Code> {
         let mut planner = Planner::new(self.trial.is_some());
+        planner.writer = Some(self.replica.id());
 
         // Find the container. It may still be empty, but the items around it must exist.
         let mut current = View::new(&self.shape, Stored::Record(self.data()));

@@ -17,6 +17,8 @@ mod text;
 mod tree;
 
 pub use document::{NodeOp, NodesOp};
+#[cfg(test)]
+pub use json::TupleOp;
 pub use json::{JsonOp, JsonValue};
 pub use list::ListOp;
 pub use rich_text::RichTextOp;

@@ -19,6 +19,8 @@ mod rich_text;
 mod set;
 mod text;
 mod tree;
+#[cfg(test)]
+mod tuple;
 mod whole;
 
 pub use counter::{Bounded, Counting, Growing, Restoring};
@@ -35,6 +37,8 @@ pub use rich_text::Formatted;
 pub use set::{AddWins, GrowOnly, RemoveWins};
 pub use text::{Reading, Typed};
 pub use tree::MovableNodes;
+#[cfg(test)]
+pub use tuple::{MergedTuple, WholeTuple};
 pub use whole::{WholeItems, WholeValues};
 
 use super::execution::View;

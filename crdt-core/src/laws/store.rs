@@ -47,7 +47,8 @@ pub trait Enrolled: DotStore + Debug {
 
 /// Returns the replica id of the writer with this number. Ids are in the same order as the numbers.
 pub fn replica_id(number: usize) -> ReplicaId {
-    ReplicaId::from_u128((number as u128 + 1) << 64 | 0xd0)
+    // Without the high bit, it would pass for the writer of a seed or a migration.
+    ReplicaId::from_u128(1 << 120 | (number as u128 + 1) << 64 | 0xd0)
 }
 
 /// Makes a writer who may edit all of a type, red data too.

@@ -89,6 +89,7 @@ pub struct Planner {
     /// The edits since the base that a [save](Self::save) takes away.
     pub losses: Vec<Loss>,
     /// The replica that saves, unless it writes for many users. A row that it has created is not somebody else's.
+    /// A seed and a migration must name their writer, as they keep the bytes of earlier releases.
     pub writer: Option<ReplicaId>,
     /// Which item each row of a save stands for, in each list and tree that it changes.
     pub pairings: Vec<Pairing>,
@@ -230,6 +231,9 @@ impl Planner {
             None => Err(Schema.because("its type is not known, so it cannot be assigned")),
             Some(Kind::Record) => self.plan_record(now, base, next),
             Some(Kind::OrMap | Kind::GMap | Kind::LwwMap) => self.plan_map(now, base, next),
+            Some(Kind::List) if let Some(numbers) = self.rewritten_tuple(now, base, next) => {
+                self.plan_tuple(now, base, numbers)
+            }
             Some(Kind::List) => self.plan_list(now, base, next),
             Some(Kind::Tree) => self.plan_tree(now, base, next),
             Some(kind) => self.plan_leaf(now, kind, base, next),

@@ -32,6 +32,8 @@ pub enum Op {
     Insert(Value),
     /// Replaces a value of an `LwwMap` or of JSON.
     Put(Step, Value),
+    /// Writes one number into each item of an array of JSON, all with one timestamp.
+    Tuple(Vec<Value>),
     /// Removes an element, a key, an item or a node.
     Remove(Step),
     /// Makes an item or a node at an index, or at the end if that is nearer. Only in JSON does it have this value at once.

@@ -220,6 +220,8 @@ pub(crate) struct Visibility {
     /// Without a shape, also takes a place for JSON if this replica has lately seen its tag go.
     pub(crate) recalls_tags: bool,
     pub(crate) is_in_json: bool,
+    /// Whether the entry is a number of a tuple of JSON that has lost as a whole.
+    pub(crate) is_of_lost_tuple: bool,
     /// Whether a name on the path has several kinds, and no shape tells which one readers use.
     pub(crate) is_unclear: bool,
     /// See [`Context::lacks_item`].
@@ -245,6 +247,7 @@ impl Visibility {
             is_for_report: false,
             recalls_tags: false,
             is_in_json: false,
+            is_of_lost_tuple: false,
             is_unclear: false,
             lacks_item: false,
             keeps_item: false,

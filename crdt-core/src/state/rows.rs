@@ -18,6 +18,7 @@
 //! counter           an amount other than 0
 //! flag              nothing: it is enabled
 //! value of JSON     the value of its register · (tag · body | END)
+//! tuple of JSON     a value, which lists its numbers
 //! ```
 //!
 //! No body is empty. Rich texts, red data, and the types that cannot lie in an item have no rows.

@@ -3,6 +3,7 @@
 //! ```text
 //! shown.rs       the stored layout, and what a reader sees of it
 //! array.rs       the order of an array
+//! tuple.rs       short arrays of numbers, which are written as one value
 //! write.rs       makes one edit
 //! rows.rs        writes a new value as rows
 //! overwrite.rs   finds the edits that only overwrite a register
@@ -18,6 +19,7 @@ pub(crate) mod overwrite;
 pub(crate) mod rows;
 pub(crate) mod shown;
 mod sweep;
+pub(crate) mod tuple;
 pub(crate) mod visibility;
 mod write;
 
@@ -35,11 +37,10 @@ use crate::state::patch::Written;
 use crate::state::patch::{Op, Patch, Sweep, Writing};
 use crate::state::store::store_around;
 use crate::types::view::{Stored, View};
-use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Step, Timestamp, Value};
+use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, ReplicaId, Step, Timestamp, Value};
 
-/// A JSON object of any shape, for data without a fixed schema. Objects merge by key, and arrays by item. Of two
-/// objects or arrays that are created concurrently at one place, one wins whole. Values are addressed by JSON Pointers
-/// (RFC 6901).
+/// Like [`Json`], but of two objects or arrays that are created concurrently at one place, one wins whole. Neither type
+/// reads the data of the other.
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -56,7 +57,7 @@ use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Ste
 ///
 /// let _ = a.try_edit(&mut alice, |json| json.set(now, "/size", size.clone()))?;
 /// a.merge(b.try_edit(&mut bob, |json| json.set(now, "/size", size.clone()))?.0);
-/// assert_eq!(a.get("/size"), Some(size));      // a `Json` would have four numbers
+/// assert_eq!(a.get("/size"), Some(size));
 /// # Ok::<(), EditError>(())
 /// ```
 ///
@@ -68,7 +69,7 @@ use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Ste
 ///
 /// **Source** and **limit.** They are the same as for [`WholeMap`](crate::WholeMap).
 ///
-/// **Choose** [`fields!`](crate::fields) if you know the shape: it is smaller, and has texts and counters.
+/// **Choose** [`Json`] for new fields, unless they hold large arrays of numbers.
 #[derive(Clone, Default)]
 pub struct WholeJson {
     keys: DocumentMap,
@@ -98,19 +99,21 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
     path.iter().enumerate().filter_map(shown).collect()
 }
 
-/// A JSON object in which an edit under a removed key can come back, once that key is set again. Most JSON should be a [`WholeJson`].
+/// A JSON object of any shape, for data without a fixed schema. Objects merge by key, and arrays by item. Places are named by
+/// JSON Pointers (RFC 6901).
 ///
-/// It can have any shape. Objects merge by key, and arrays by item. Places are named by JSON Pointers (RFC 6901).
+/// An array of 1 to 16 numbers is a *tuple*, such as a point. To set it to another one of its length writes all its numbers.
 ///
 /// | concurrent | result |
 /// |---|---|
 /// | set two scalars at one place | that of the later timestamp |
 /// | create the same object, with different keys | one object with all keys |
-/// | remove a key or item ∥ edit inside it | it is gone |
+/// | set two tuples at one place | that of the later timestamp; of two new ones with different lengths, the longer |
+/// | set, insert or remove different items of a tuple | both |
+/// | remove a key or item ∥ edit inside it | it is gone. If the key is created again, the edit may show in the new value |
 ///
 /// ```
-/// use crdt_core::types::Json;
-/// use crdt_core::{Causal, EditError, Merge, ReplicaId, Timestamp, Value, Writer};
+/// use crdt_core::{Causal, EditError, Json, Merge, ReplicaId, Timestamp, Value, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, now) = (Causal::<Json>::new(), Timestamp::new(1, 0));
@@ -130,7 +133,7 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
 ///
 /// **Source.** Those of [`OrMap`](crate::OrMap) and [`List`](crate::List).
 ///
-/// **Choose** [`WholeJson`] for new fields.
+/// **Choose** [`fields!`](crate::fields) if you know the shape: it is smaller, and has texts and counters.
 #[derive(Clone, Default)]
 pub struct Json {
     keys: DocumentMap,
@@ -179,7 +182,7 @@ macro_rules! json_types {
             pub(crate) fn apply(&mut self, stamp: Timestamp, pointer: &str, act: Act, sweep: Sweep) -> Result<(), EditError> {
                 let shape = $json::plain_shape();
                 let root = View::new(&shape, self.view().map_or(Stored::Empty, |json| Stored::Map(&json.keys)));
-                plan(root, pointer, act).ok_or(EditError::NoSuchNode)??.apply(self, &shape, stamp, sweep)
+                plan(root, self.replica(), pointer, act).ok_or(EditError::NoSuchNode)??.apply(self, &shape, stamp, sweep)
             }
         }
 
@@ -263,9 +266,10 @@ fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j
 
 /// Plans an edit at a pointer as a patch, without writing anything. Returns `None` if the place is not there, and an
 /// error if the value is too large or is not JSON. The root can only be set.
-fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
+fn plan(root: View<'_>, writer: ReplicaId, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
     // `true` turns off the refusal of `Red` data while planning. The edit itself still checks for that.
     let mut planner = Planner::new(true);
+    planner.writer = Some(writer);
     let mut names = names_of(pointer)?;
     let last = names.pop();
 

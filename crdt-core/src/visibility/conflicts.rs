@@ -20,6 +20,7 @@ use super::{Action, Located, Sender, add_affected, part_of};
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::Indexed;
+use crate::state::query::Detail;
 use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Merge as _, Path};
 
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
@@ -200,7 +201,8 @@ impl ConflictWatch {
                 ConflictKind::Removed => at.kind == Kind::LwwRegister,
                 _ => matches!(at.kind, Kind::LwwRegister | Kind::LwwMap | Kind::OrMap | Kind::List | Kind::Tree),
             };
-            is_replaced && at.path == conflict.path
+            let is_tuple = || at.ask(&state.held.store, Detail::Entry).visibility.is_of_lost_tuple;
+            is_replaced && (at.path == conflict.path || is_tuple())
         };
         state.held.entry(conflict.dot).is_some_and(is_value)
     }

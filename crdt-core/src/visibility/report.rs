@@ -26,6 +26,7 @@ use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, first_entry};
 use crate::state::query::{Detail, Hidden};
 use crate::types::json::shown::is_of_seed;
+use crate::types::json::tuple::tuple_len;
 use crate::types::view;
 use crate::{Causal, Dot, DotRun, DotSet, DotStore, Kind, Path, Step};
 
@@ -216,6 +217,11 @@ impl ConflictWatch {
             |run: &&HiddenRun| first.path.iter().zip(&run.path).take_while(|(one, other)| one == other).count();
         let mut path = first.path[..runs.iter().map(shared_steps).min()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
+
+        // A tuple of one number that has lost is reported as a tuple, too.
+        if first.winner.is_some() && first.root.len() < path.len() {
+            path.pop_if(|step| matches!(step, Step::Item { id, .. } if tuple_len(*id) == Some(1)));
+        }
 
         // Only for a move or a style does the answer have `values`: what it says, and what holds instead. Otherwise its
         // `blockers` are the entries that show instead.

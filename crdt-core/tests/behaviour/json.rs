@@ -136,3 +136,37 @@ fn equal_states_sweep_the_same_remains_whatever_the_order_of_their_keys() {
     }
     assert_eq!(twins[0].state.live_len(), 1);
 }
+
+fn tuple(numbers: &[u8]) -> Value {
+    Value::List(numbers.iter().copied().map(Value::from).collect())
+}
+
+#[test]
+fn of_two_tuples_one_shows_and_the_other_is_reported_whole() {
+    let later = Timestamp::new(1, 0);
+    let stories: [[&[u8]; 3]; 5] = [
+        [&[], &[8, 6], &[8, 7]],
+        [&[], &[1], &[2]],
+        [&[], &[1, 2], &[3, 4, 5]],
+        [&[10, 20], &[11, 20], &[10, 25]],
+        [&[1, 2, 3], &[3, 1, 2], &[1, 5, 3]],
+    ];
+    for [start, loser, winner] in stories {
+        let mut here = Replica::<Json>::new(1);
+        if !start.is_empty() {
+            let _ = here.edit(|json| json.set(now(), "/at", tuple(start)).unwrap());
+        }
+        let other = here.fork(2).edit(|json| json.set(later, "/at", tuple(winner)).unwrap());
+        let _ = here.edit(|json| json.set(now(), "/at", tuple(loser)).unwrap());
+        here.merge(&other);
+        assert_eq!(here.state.get("/at"), Some(tuple(winner)));
+
+        let [conflict] = &here.state.conflicts()[..] else { panic!("{:?}", here.state.conflicts()) };
+        assert_eq!(conflict.path, [Step::Key("at".into())]);
+        assert_eq!((conflict.written.to_value(), conflict.shown.to_value()), (tuple(loser), tuple(winner)));
+
+        let _ = here.edit(|json| conflict.write_again(json, later).unwrap());
+        assert_eq!(here.state.get("/at"), Some(tuple(loser)));
+        assert_eq!(here.state.conflicts(), []);
+    }
+}

@@ -244,3 +244,69 @@ mod swept {
         assert_eq!([false, true].map(shows_remains::<Nested>), [false, false]);
     }
 }
+
+/// The tuple under one key, in both types.
+#[cfg(test)]
+mod tuples {
+    #![allow(dead_code, unreachable_pub, reason = "a struct for tests does not use all that the macro makes")]
+
+    use super::*;
+    use crate::laws::Store;
+    use crate::laws::op::TupleOp;
+
+    macro_rules! enrol_tuple {
+        ($name:ident, $json:ident) => {
+            crate::fields! { pub struct $name { json: $json } }
+
+            impl Enrolled for $name {
+                type Spec = spec::$name;
+
+                const SHARES_PATHS: bool = true;
+
+                fn perform(root: &mut Self::Cursor<'_>, op: &TupleOp) -> Result<(), Refused> {
+                    let mut json = root.json();
+                    let before = json.view().and_then(|json| json.get("/at")).map(numbers_in);
+                    let (time, pointer, value) = match op {
+                        TupleOp::Set(time, numbers) => {
+                            if before.is_some_and(|before| before.len() != numbers.len()) {
+                                json.remove("/at");
+                            }
+                            (time, "/at", Value::List(numbers.iter().copied().map(Value::from).collect()))
+                        }
+                        TupleOp::SetFirst(time, number) if before.is_some() => (time, "/at/0", Value::from(*number)),
+                        TupleOp::SetFirst(..) => return Ok(()),
+                        TupleOp::Remove => {
+                            json.remove("/at");
+                            return Ok(());
+                        }
+                    };
+                    json.set(stamp(*time), pointer, value).expect("its container is there");
+                    Ok(())
+                }
+
+                fn read(&self) -> Option<Vec<u8>> {
+                    self.json().get("/at").map(numbers_in)
+                }
+
+                fn looks_alike(one: &Self, other: &Self) -> bool {
+                    $json::looks_alike(one.json(), other.json())
+                }
+            }
+        };
+    }
+
+    /// An item whose value has not arrived reads as a number that no edit sets.
+    fn numbers_in(tuple: Value) -> Vec<u8> {
+        let Value::List(items) = tuple else { std::panic!("only arrays were set") };
+        items.into_iter().map(|item| u8::from_value(item).unwrap_or(u8::MAX)).collect()
+    }
+
+    enrol_tuple!(MergedTuple, Json);
+    enrol_tuple!(WholeTuple, WholeJson);
+
+    crdt_test_cases::law_suite! {
+        crate;
+        merged: Store<MergedTuple>;
+        whole: Store<WholeTuple>;
+    }
+}

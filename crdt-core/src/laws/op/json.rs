@@ -49,3 +49,39 @@ impl Operation for JsonOp {
         if self.write.is_none() { Removal::Nested } else { Removal::None }
     }
 }
+
+/// An edit of the tuple under one key of JSON. The first number of a write is its timestamp.
+#[cfg(test)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TupleOp {
+    /// Sets the whole tuple. One of another length is removed first.
+    Set(u8, Vec<u8>),
+    /// Sets the first number by its index, if there is a tuple.
+    SetFirst(u8, u8),
+    /// Removes the key.
+    Remove,
+}
+
+#[cfg(test)]
+impl Arbitrary for TupleOp {
+    fn arbitrary(g: &mut Gen) -> Self {
+        let stamp = below(g, 3) as u8;
+        let len = one_of(g, &[1, 2, 3, 3, 3]);
+        match below(g, 6) {
+            0 => Self::Remove,
+            1 => Self::SetFirst(stamp, below(g, 4) as u8),
+            _ => Self::Set(stamp, (0..len).map(|_| below(g, 4) as u8).collect()),
+        }
+    }
+}
+
+#[cfg(test)]
+impl Operation for TupleOp {
+    fn alphabet() -> Vec<Self> {
+        vec![Self::Set(0, vec![1, 2]), Self::Set(0, vec![1, 3]), Self::Set(1, vec![4]), Self::Remove]
+    }
+
+    fn removal(&self) -> Removal {
+        if *self == Self::Remove { Removal::Nested } else { Removal::None }
+    }
+}

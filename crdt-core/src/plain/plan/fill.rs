@@ -123,13 +123,14 @@ impl Planner {
         let stored = Slot::under(now.container().and_then(|object| object.map), key);
         let is_new = stored.register().is_none() && stored.map().is_none() && stored.list().is_none();
         let is_whole = now.shape.of == Type::WholeJson;
+        let fixes_tuples = self.has_tuples();
         is_new
             && now.kind() == Some(Kind::OrMap)
             && check_size(now.levels, self.path_weight(), key).is_ok()
             && self.check_json(now, &Step::Key(key.clone()), next).is_ok()
             && self.add_row(now, Target::in_map(Tag::OBJECT), &mut |body| {
                 body.to.value(key);
-                JsonRows { to: body.to, is_whole }.new_key(next)
+                JsonRows { to: body.to, is_whole, fixes_tuples }.new_key(next)
             })
     }
 
@@ -141,7 +142,7 @@ impl Planner {
             // The label of the item, and the only key of its content.
             body.to.null();
             body.to.null();
-            JsonRows { to: body.to, is_whole }.new_item(next)?;
+            JsonRows { to: body.to, is_whole, fixes_tuples: false }.new_item(next)?;
             body.to.end();
             Some(())
         })

@@ -4,7 +4,7 @@
 //! `next` is the caller's new data. `now` is a view of what is stored at present.
 //!
 //! The rule: an object or an array that stays one is edited in place, as a map or a list is, so concurrent edits in it
-//! survive. Any other value is replaced by one write.
+//! survive. Any other value is replaced by one write. A tuple that keeps its length gets all its numbers in one write.
 //!
 //! ```text
 //! base   { a: { x: 1 }, b: [1] }
@@ -25,7 +25,8 @@ use crate::plain::PlainErrorKind::{BadValue, OtherType, TooDeep, TooLarge};
 use crate::plain::{Op, Snapshot, Type, View};
 use crate::types::json::array::PACKED_MAX;
 use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
-use crate::{Kind, Parent, Step, Value};
+use crate::types::json::tuple::numbers_of;
+use crate::{Kind, Parent, ReplicaId, Step, Value};
 
 /// Returns the kind that stores this data in JSON: a map for an object, a list for an array, and `None` for a scalar.
 pub(super) fn container_kind(data: &Snapshot) -> Option<Kind> {
@@ -75,6 +76,37 @@ impl Planner {
                 self.put(now, step, next)
             }
         }
+    }
+
+    /// Returns whether tuples are written as one value. Seeds and migrations write them as other arrays, because their
+    /// writer's id is a hash of their bytes, on which all releases have to agree.
+    pub(super) fn has_tuples(&self) -> bool {
+        !self.writer.is_some_and(ReplicaId::is_derived)
+    }
+
+    /// Returns the numbers of `next`, if it, the base and the stored array are tuples of one length. Any other change
+    /// of an array is planned item by item, so that insertions and removals merge.
+    pub(super) fn rewritten_tuple(&self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Option<Vec<Value>> {
+        if !now.shape.is_json() || !self.has_tuples() {
+            return None;
+        }
+
+        let numbers = numbers_of(next)?;
+        let is_alike = |data: &Snapshot| numbers_of(data).is_some_and(|other| other.len() == numbers.len());
+        (is_alike(base) && now.count() == numbers.len() && is_alike(&now.read())).then_some(numbers)
+    }
+
+    /// Plans to write all numbers of the tuple `now`, also those that have not changed.
+    pub(super) fn plan_tuple(&mut self, now: View<'_>, base: &Snapshot, numbers: Vec<Value>) -> Planned {
+        let stored = numbers_of(&now.read());
+        if stored.as_ref() == Some(&numbers) {
+            return Ok(());
+        }
+
+        if stored != numbers_of(base) {
+            self.note_loss_of_tuple(now, base);
+        }
+        self.push(now, Op::Tuple(numbers))
     }
 
     /// Replaces the value that `step` leads to with new data.

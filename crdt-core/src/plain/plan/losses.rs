@@ -95,6 +95,16 @@ impl Planner {
         }
     }
 
+    /// Records a loss for the tuple `now`, which has changed since the base, and is about to be overwritten.
+    pub(super) fn note_loss_of_tuple(&mut self, now: View<'_>, base: &Snapshot) {
+        if self.is_save {
+            // The search only finds the writer.
+            let mut search = self.search();
+            search.in_place(now, base);
+            self.add_loss(ConflictKind::Overruled, None, search.dot);
+        }
+    }
+
     /// Records the losses of a write to the register `now`: each stored value that the base lacks, or the clearing of
     /// the register since the base.
     pub(super) fn note_loss_by_write(&mut self, now: View<'_>, base: &Snapshot) {

@@ -26,6 +26,7 @@ use crate::data::matching::Members;
 use crate::data::snapshot::ABSENT;
 use crate::plain::{Snapshot, Stored, Type, View};
 use crate::types::json::array::packed_index;
+use crate::types::json::tuple::tuple_len;
 use crate::types::record::{NodeEntry, Slot};
 use crate::types::view::item;
 use crate::{Dot, DotSet, Kind, Node, Path, Step, Value};
@@ -94,7 +95,7 @@ impl Search {
     }
 
     /// Searches a place of any type. In a list or a tree, a move since the base counts as unseen too.
-    fn in_place(&mut self, there: View<'_>, base: &Snapshot) -> bool {
+    pub(super) fn in_place(&mut self, there: View<'_>, base: &Snapshot) -> bool {
         match there.kind() {
             Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap) => {
                 let base = with_stored_keys(there, base).unwrap_or(Cow::Borrowed(&ABSENT));
@@ -129,9 +130,9 @@ impl Search {
         for ((id, _), base) in items.iter().zip(bases) {
             is_found |= base.is_none_or(|base| self.in_child(now, &item(*id), base));
             if base.is_none() {
-                // The id names the item's creator, except in a packed array of JSON, where it only encodes an index.
+                // The id names the item's creator, except in a packed array or a tuple of JSON, where it only encodes an index.
                 let mut dots = dots_below(now, &item(*id));
-                dots.extend(Some(*id).filter(|id| packed_index(*id).is_none()));
+                dots.extend(Some(*id).filter(|id| packed_index(*id).is_none() && tuple_len(*id).is_none()));
                 self.note_writers(&dots);
             }
         }

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 
 use super::{END, TEXT, Tag};
 use crate::codec::{DEPTH_MAX, Decoder, Ids, NAME_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::data::matching::TUPLE_MAX;
 use crate::{Element as _, Kind, Value};
 
 /// No store adds more than this to the weight of a new entry, beside its key. Neither does a value, beside its bytes.
@@ -157,6 +158,17 @@ impl Measure<'_> {
         let tag = Tag(self.from.byte().ok().filter(|_| around.levels <= 2 * DEPTH_MAX)?);
         match tag.kind()? {
             _ if tag.is_json_value() => self.json_value(tag, around),
+            // Each number takes one entry for its item, and one for the register in the map of that item.
+            _ if tag == Tag::TUPLE => {
+                let Value::List(numbers) = self.from.likely_short_value()? else { return None };
+                let is_number = |number: &Value| matches!(number, Value::Int(_) | Value::Float(_));
+                if !(1..=TUPLE_MAX).contains(&numbers.len()) || !numbers.iter().all(is_number) {
+                    return None;
+                }
+                let number_weight = numbers.iter().filter_map(|number| number.weigh(DEPTH_MAX)).max()?;
+                self.count_entry(around.inside(0).inside(0).inside(number_weight), 2 * numbers.len() as u64);
+                Some(())
+            }
             // A flag has no body. Its only entry enables it.
             Kind::EwFlag => {
                 self.count_entry(around.inside(0), 1);

@@ -39,6 +39,8 @@ impl Tag {
     pub const MAP: Self = Self(Kind::OrMap as u8);
     pub(crate) const OBJECT: Self = Self(Kind::OrMap as u8 | JSON);
     pub(crate) const ARRAY: Self = Self(Kind::List as u8 | JSON);
+    /// A new tuple of JSON. Its body is the list of its numbers, and its items have fixed ids.
+    pub(crate) const TUPLE: Self = Self(Self::ARRAY.0 | WITH_ID);
 
     /// Returns the tag of a type, unless that has no rows.
     #[inline]

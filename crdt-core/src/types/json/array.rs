@@ -38,7 +38,8 @@ pub(super) fn packed_name(id: Dot) -> Name {
 }
 
 /// A difference between an array and its list, at an index of the list. With an id, that packed item is not in the
-/// list, and stands before the index. With `None`, the list has a removed packed item there, which a reader skips.
+/// list, and stands before the index. With `None`, the list has an item there that a reader skips: a removed
+/// packed one, or one of a tuple that a longer one hides.
 type Exception = (usize, Option<Dot>);
 
 impl<'j> Container<'j> {
@@ -75,6 +76,11 @@ impl<'j> Container<'j> {
                 _ => {}
             }
         }
+        for id in self.outdone_items() {
+            if let Some(at) = self.list.and_then(|list| list.position(id)) {
+                add((at, None));
+            }
+        }
         all
     }
 
@@ -83,9 +89,12 @@ impl<'j> Container<'j> {
         let mut items = Vec::new();
         // Adds a packed item by its original index, or an ordinary one from its data in the list.
         let mut add = |id: Dot, item: Option<&'j DocumentItem>| {
-            if let Some(shown) =
-                packed_index(id).map_or_else(|| Some(self.listed_item(item?)), |index| self.packed_item(index))
-            {
+            let shown = match packed_index(id) {
+                Some(index) => self.packed_item(index),
+                None if self.is_outdone(id) => None,
+                None => item.map(|item| self.listed_item(item)),
+            };
+            if let Some(shown) = shown {
                 items.push((id, shown));
             }
         };
@@ -96,7 +105,7 @@ impl<'j> Container<'j> {
         };
 
         // Copy the listed items up to each exception, and then add its packed item. A last exception takes the rest.
-        // `add` skips the packed items that were removed.
+        // `add` skips the items that no reader sees.
         let mut listed = list.ids().zip(list.data());
         let mut done = 0;
         for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {
@@ -137,7 +146,7 @@ impl<'j> Container<'j> {
             match packed {
                 Some(packed) if packed == id => return at.checked_add_signed(shift),
                 Some(_) => shift += 1,
-                // The item itself is a removed packed item that is still in the list.
+                // The item itself is in the list, and skipped.
                 None if list_index == Some(at) => return None,
                 None => shift -= 1,
             }

@@ -15,6 +15,7 @@ use alloc::vec::Vec;
 use super::array::PACKED_MAX;
 use super::shown::{PIECE_BYTES, STRING_BYTES_MAX};
 pub(crate) use super::sweep::new_id as content_id;
+use super::tuple::numbers_of;
 use crate::data::snapshot::Snapshot;
 use crate::state::rows::{RowWriter, Tag};
 use crate::{Fields, Value};
@@ -23,6 +24,8 @@ use crate::{Fields, Value};
 pub(crate) struct JsonRows<'w> {
     pub(crate) to: &'w mut RowWriter,
     pub(crate) is_whole: bool,
+    /// Whether a tuple in a `Json` gets fixed ids. One inside a new item needs none, as nobody else can create it.
+    pub(crate) fixes_tuples: bool,
 }
 
 impl JsonRows<'_> {
@@ -47,6 +50,7 @@ impl JsonRows<'_> {
     /// Writes the value of an item that is inserted by itself. It needs no id, as no other value can have been in a new
     /// item.
     pub(crate) fn new_item(&mut self, data: &Snapshot) -> Option<()> {
+        self.fixes_tuples = false;
         self.value(data, true, false)
     }
 
@@ -71,7 +75,10 @@ impl JsonRows<'_> {
             }
             Snapshot::List(items, _) => {
                 self.to.tag(Tag::of_json_value(is_timed, may_have_id));
-                self.array(items, false)?;
+                match numbers_of(data) {
+                    Some(numbers) if self.fixes_tuples => self.tuple(numbers),
+                    _ => self.array(items, false)?,
+                }
             }
             Snapshot::Map(entries) => {
                 self.to.tag(Tag::of_json_value(is_timed, may_have_id));
@@ -88,6 +95,13 @@ impl JsonRows<'_> {
         self.to.end();
     }
 
+    /// Writes `[]` for the register of a tuple, and then its numbers as one value.
+    fn tuple(&mut self, numbers: Vec<Value>) {
+        self.to.value(&Value::List(Vec::new()));
+        self.to.tag(Tag::TUPLE);
+        self.to.value(&Value::List(numbers));
+    }
+
     /// Writes `[]` for the register of an array, and then its items as a list. With `are_timed`, each item takes a
     /// timestamp.
     fn array(&mut self, items: &[Snapshot], are_timed: bool) -> Option<()> {
@@ -97,12 +111,13 @@ impl JsonRows<'_> {
         if !items.is_empty() {
             self.to.tag(Tag::ARRAY);
         }
+        let mut inner = JsonRows { to: self.to, is_whole: self.is_whole, fixes_tuples: false };
         for item in items {
             // The label of the item, and the only key of its content.
-            self.to.null();
-            self.to.null();
-            self.value(item, are_timed, false)?;
-            self.to.end();
+            inner.to.null();
+            inner.to.null();
+            inner.value(item, are_timed, false)?;
+            inner.to.end();
         }
         self.to.end();
         Some(())

@@ -11,10 +11,13 @@
 //!
 //! `Json` uses the first row and the last. `WholeJson` lies under the key [`marker`], and uses all. It leaves the id out only
 //! where the place is as new as the container, so that no other container can have been there.
+//!
+//! In `Json`, the items of a short array of numbers may have fixed ids; see `tuple.rs`.
 
 use alloc::string::String;
 
 use super::array::packed_index;
+use super::tuple::longest_tuple;
 use crate::data::change::is_bare_tag;
 use crate::types::record::Slot;
 use crate::{DocumentList, DocumentMap, Dot, Kind, LwwRegister, Node, Step, Value};
@@ -85,6 +88,8 @@ pub struct Container<'j> {
     pub(super) packed: &'j [Value],
     /// The id in its tag, under which the map and the list lie.
     pub(super) id: Option<&'j Value>,
+    /// The length of the tuple that hides shorter ones, or 0; see `tuple.rs`.
+    pub(super) longest_tuple: usize,
     pub(super) is_whole: bool,
     /// How many containers of the JSON are around its values in the bytes, at most.
     pub(crate) levels: usize,
@@ -112,6 +117,7 @@ impl<'j> Shown<'j> {
             (Self::Object(object), Step::Key(key @ Value::Text(_))) => object.value(Slot::under(object.map, key), None),
             (Self::Array(array), Step::Item { id, .. }) => match packed_index(*id) {
                 Some(index) => array.packed_item(index),
+                None if array.is_outdone(*id) => None,
                 None => Some(array.listed_item(array.list?.data_of(*id)?)),
             },
             _ => None,
@@ -141,7 +147,8 @@ impl<'j> Container<'j> {
                 // Only packed items have entries in the map. A list item is one more level, as it keeps its value in a
                 // map of its own.
                 let map = if packed.is_empty() { None } else { home.map() };
-                Shown::Array(Self { map, list: home.list(), packed, levels: levels + 1, ..inner })
+                let longest_tuple = if self.is_whole { 0 } else { longest_tuple(slot) };
+                Shown::Array(Self { map, list: home.list(), packed, longest_tuple, levels: levels + 1, ..inner })
             }
             Value::Record(_) => Shown::Object(Self { map: home.map(), ..inner }),
             // The tag is `[id, n]`, with the number of pieces.

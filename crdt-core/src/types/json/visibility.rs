@@ -19,6 +19,7 @@ use alloc::vec::Vec;
 use super::array::PACKED_MAX;
 use super::shown::{Shown, marker, parts};
 use super::sweep::{dot_of, owns};
+use super::tuple::{items_of_tuples, longest_tuple, tuple_len, winners_over_tuple};
 use crate::collections::nested::Nested as _;
 use crate::state::query::{Detail, Hidden, Query, Tag, Visibility};
 use crate::types::record::{NodeEntry, Slot};
@@ -140,8 +141,12 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
         (Location::AtPlace, ..) => None,
         // An array inside a packed array has its tag in the outer one, so its content shows while its register is
         // empty.
-        (Location::InContent(None | Some(Value::Int(_))), None, _) if is_packed_item => None,
-        (Location::InContent(key), Some(tag), _) if owns(tag, key) => None,
+        (Location::InContent(None | Some(Value::Int(_))), None, _) if is_packed_item => {
+            return judge_tuple(slot, None, entry, visibility);
+        }
+        (Location::InContent(key), Some(tag), _) if owns(tag, key) => {
+            return judge_tuple(slot, Some(tag), entry, visibility);
+        }
         (Location::InContent(key), ..) => {
             // A key that is an id holds the dot of its tag. If that dot is unseen, the tag is not gone but still to
             // come.
@@ -164,6 +169,43 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
         }
     }
     *entry = NodeEntry::LwwRegister((stamp, value));
+}
+
+/// Judges an entry in the container that shows at a place, whose winning write is `tag`. If it belongs to a tuple that
+/// has lost as a whole, the entry is turned into one at the place itself, so that all numbers share one report.
+fn judge_tuple(slot: Slot<'_, '_>, tag: Option<&Value>, entry: &mut NodeEntry, visibility: &mut Visibility) {
+    if let (NodeEntry::List(item), Some(list)) = (&*entry, slot.list())
+        && let Some(len) = tuple_len(item.item_id())
+        && let longest = longest_tuple(slot)
+        && len < longest
+    {
+        for id in items_of_tuples(list, len + 1..longest + 1) {
+            list.visit_dots_of(id, &mut |dots| {
+                visibility.overrule(dots.first());
+                visibility.blockers.insert_dots(dots);
+            });
+        }
+    } else if visibility.detail > Detail::Around
+        && let Some(winners) = winners_over_tuple(slot, tag, visibility.dot)
+    {
+        winners.into_iter().for_each(|winner| visibility.overrule(winner));
+        visibility.is_of_lost_tuple = true;
+    } else {
+        return;
+    }
+    *entry = NodeEntry::LwwRegister((Timestamp::default(), Value::List(Vec::new())));
+}
+
+/// Returns whether `entry` keeps an item of a tuple, at a place where somebody else has created a tuple, too. Their
+/// entries are equal to it, but are no copies of it. `written` is the place in the store that has the entry.
+pub(crate) fn is_kept_by_other_tuple(now: Slot<'_, '_>, written: Slot<'_, '_>, entry: &NodeEntry) -> bool {
+    if !matches!(entry, NodeEntry::List(item) if item.is_kept() && tuple_len(item.item_id()).is_some()) {
+        return false;
+    }
+
+    // The copy of a tag has the timestamp of its original.
+    let (Some(now), Some(written)) = (now.register(), written.register()) else { return false };
+    now.writes().any(|(_, tag)| written.writes().all(|(_, own)| own != tag))
 }
 
 /// Judges a write of `value` to a register in which `shown` wins. Returns `None` if a reader sees all of that value.

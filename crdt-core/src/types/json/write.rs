@@ -26,6 +26,7 @@ use crate::state::rows::{RowWriter, Rows, Tag, Times};
 use crate::types::list::ItemEntry;
 use crate::types::record::{NodeEntry, Slot};
 use crate::types::sequence::Name;
+use crate::types::view::item;
 use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Kind, Step, Value};
 
 /// A step of a route. The first one is a key.
@@ -66,13 +67,15 @@ fn hop(around: Container<'_>, step: &Step) -> Option<Hop> {
 }
 
 impl Writing<'_> {
-    /// Makes the edit in the map that stores the JSON. Returns the step to the value that it wrote, moved or removed.
+    /// Makes the edit in the map that stores the JSON. Returns the step to the value that it wrote, moved or removed, or
+    /// `None` if it wrote all items of an array.
     ///
     /// # Errors
     /// If its place is not there.
-    pub fn write_json(self, edit: &mut Edit<'_, DocumentMap>) -> Result<Step, EditError> {
+    pub fn write_json(self, edit: &mut Edit<'_, DocumentMap>) -> Result<Option<Step>, EditError> {
         match Cursor::new(edit, self).write() {
-            Some(Wrote::At(step)) => Ok(step),
+            Some(Wrote::At(step)) => Ok(Some(step)),
+            Some(Wrote::All) => Ok(None),
             _ => Err(UNFIT),
         }
     }
@@ -81,7 +84,7 @@ impl Writing<'_> {
     /// first of those. It fails if the place is not there.
     pub(crate) fn write_plain_json(self, edit: &mut Edit<'_, DocumentMap>) -> Written {
         Ok(match Cursor::new(edit, self).write().ok_or(UNFIT)? {
-            Wrote::At(_) => None,
+            Wrote::At(_) | Wrote::All => None,
             Wrote::Rows(first) => first,
         })
     }
@@ -91,6 +94,8 @@ impl Writing<'_> {
 enum Wrote {
     /// It wrote, moved or removed the value at this step.
     At(Step),
+    /// It wrote all items.
+    All,
     /// It added rows. They begin with this dot, unless others lie between theirs.
     Rows(Option<Dot>),
 }
@@ -142,10 +147,26 @@ impl<'c, 'e> Cursor<'c, 'e> {
             Op::Put(step, _) | Op::Remove(step) if is_array != matches!(step, Step::Item { .. }) => return None,
             Op::Put(step, value) => {
                 self.route.push(hop(around, step)?);
-                self.replace(&mut |cursor| cursor.put(value, cursor.is_whole));
+                self.replace(&mut |cursor| cursor.put(value, false));
                 Wrote::At(step.clone())
             }
+            Op::Tuple(numbers) if is_array && around.len() == numbers.len() => {
+                let hops: Option<Vec<Hop>> = around.items().iter().map(|(id, _)| hop(around, &item(*id))).collect();
+                for (hop, number) in hops?.into_iter().zip(numbers) {
+                    self.route.push(hop);
+                    self.replace(&mut |cursor| cursor.put(number, false));
+                    self.route.pop();
+                }
+                Wrote::All
+            }
             Op::Remove(step) => {
+                // A shorter tuple would otherwise appear when the last item of the longest one goes.
+                if let Some(list) = around.list {
+                    for id in around.outdone_items() {
+                        list.visit_dots_of(id, &mut |dots| remains.push((None, dots)));
+                    }
+                }
+
                 let hop = hop(around, step)?;
                 self.remove(step, hop);
                 Wrote::At(step.clone())
@@ -226,9 +247,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
         let name = self.list().insert_item(index);
         let id = name.id();
         self.route.push(Hop::Item(name));
-
-        // A container needs no id here, as no other value can have been in a new item.
-        self.put(value, false);
+        self.put(value, true);
         self.route.pop();
         id
     }
@@ -314,9 +333,9 @@ impl<'c, 'e> Cursor<'c, 'e> {
         self.edit.retire_runs(&old_writes);
     }
 
-    /// Writes a value at the end of the route, and refuses the edit if it is too large. With `with_id`, the content of
-    /// a container lies under an id of its own, apart from that of concurrent values.
-    fn put(&mut self, value: &Value, with_id: bool) {
+    /// Writes a value at the end of the route, and refuses the edit if it is too large. In a new item, it is written
+    /// without the ids that decide between concurrent values, as there can be none.
+    fn put(&mut self, value: &Value, is_new_item: bool) {
         // A scalar is a single write to the register.
         let is_long = matches!(value, Value::Text(text) if text.len() > STRING_BYTES_MAX);
         if !is_long && !matches!(value, Value::List(_) | Value::Record(_)) {
@@ -331,8 +350,9 @@ impl<'c, 'e> Cursor<'c, 'e> {
             Some(Hop::Key(key)) => to.value(key),
             _ => to.null(),
         }
-        let mut json = JsonRows { to: &mut to, is_whole: self.is_whole };
-        let written = if with_id { json.put(&value.into()) } else { json.new_item(&value.into()) };
+        let fixes_tuples = !self.edit.replica().is_derived();
+        let mut json = JsonRows { to: &mut to, is_whole: self.is_whole, fixes_tuples };
+        let written = if is_new_item { json.new_item(&value.into()) } else { json.put(&value.into()) };
 
         let added = written.and_then(|()| to.finish(Tag::OBJECT)).and_then(|rows| match &hop {
             Some(Hop::Item(item)) => self.fill_item(item.clone(), &rows, self.at.times).ok(),

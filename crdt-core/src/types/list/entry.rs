@@ -1,7 +1,7 @@
 //! What is written of an item.
 
-use crate::Place;
 use crate::types::sequence::{Branch, Name};
+use crate::{Dot, Place};
 
 /// An entry of a list: that an item was inserted, that it stays, that it was moved, or an entry of its data.
 #[derive(Clone, PartialEq, Debug)]
@@ -30,6 +30,15 @@ impl<E> ItemEntry<E> {
     #[cfg(not(crdt_small))]
     pub(crate) fn data_mut(&mut self) -> Option<&mut E> {
         if let What::Data(data) = &mut self.what { Some(data) } else { None }
+    }
+
+    pub(crate) fn item_id(&self) -> Dot {
+        self.item.id()
+    }
+
+    /// Returns whether it only says that its item stays.
+    pub(crate) fn is_kept(&self) -> bool {
+        matches!(self.what, What::Kept)
     }
 
     pub(crate) fn kept(item: Name) -> Self {

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use super::entry::{ItemEntry, What};
 use super::items::Items;
 use crate::state::query::{Near, Query, Removal, Reveal};
+use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
 use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable};
 
@@ -100,6 +101,10 @@ impl<M: Removable> Items<M> {
     /// Returns true for a whole item whose insertion is gone, so that only the copy that an undo writes can keep it
     /// there. The caller has checked that the item is there.
     pub(super) fn is_restored(&self, item: &Name) -> bool {
+        // An item of a tuple never had an insertion.
+        if tuple_len(item.id()).is_some() {
+            return false;
+        }
         Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
     }
 
@@ -116,6 +121,8 @@ impl<M: Removable> Items<M> {
         // undo. The values under a key of a whole map hide each other, so there the first two affect all items.
         let (found, is_all_items) = match (query, Rule::of(&item.branch)) {
             (Query::Reveal(reveal), _) if keepers > reveal.going => return,
+            // Each writer who has created a tuple here keeps its items. To undo one creation leaves the others.
+            (Query::Removal(_), _) if keepers > 1 && tuple_len(item.id()).is_some() => return,
             (Query::Reveal(Reveal { found, .. }) | Query::Near(Near { found, .. }), Rule::Value) => (found, true),
             (Query::Reveal(Reveal { found, .. }), Rule::Whole)
             | (Query::Removal(Removal { dependents: found, .. }), Rule::Whole | Rule::Value)

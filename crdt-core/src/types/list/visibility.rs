@@ -17,6 +17,7 @@ use super::items::Items;
 use super::rule::Rule;
 use crate::state::query::{Bond, Detail, Hidden, Visibility};
 use crate::types::json::array::packed_index;
+use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
 use crate::{Anchor, Fields, Removable, Value};
 
@@ -65,8 +66,8 @@ impl<M: Removable> Items<M> {
         let is_move = matches!(what, What::Moved(_)) && visibility.detail > Detail::Around;
         if !is_there && (rule.is_whole() || is_move) && packed_index(item.id()).is_none() {
             visibility.hidden = Some(Hidden::Removed);
-            // If the caller has not seen this dot, the item is not removed but still to come.
-            visibility.origin = Some(item.id());
+            // If the caller has not seen this dot, the item is not removed but still to come. A fixed id is no dot.
+            visibility.origin = tuple_len(item.id()).is_none().then(|| item.id());
         }
 
         if visibility.hidden.is_some() {

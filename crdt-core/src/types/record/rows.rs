@@ -11,8 +11,10 @@ use alloc::string::String;
 
 use super::document::{Name, Nodes};
 use super::{Document, Node, NodeEntry, NodePlace};
-use crate::state::rows::RowReader;
+use crate::state::rows::{RowReader, Tag};
 use crate::types::json::rows::content_id;
+use crate::types::json::tuple::fixed_name;
+use crate::types::list::ItemEntry;
 use crate::{DotRun, Kind, Value};
 
 type Visit<'v> = &'v mut dyn FnMut(DotRun, (u32, NodePlace));
@@ -84,10 +86,28 @@ impl<K: Name> Nodes<K> {
 
         // The content lies right under the key, or else under its id in a map there.
         let kind = row.read_tag()?;
+        if row.tag() == Tag::TUPLE {
+            return self.add_under(key, kind, |slot, node| add_tuple(slot, node, row, visit));
+        }
         let Some(id) = id else { return self.add_node(key, kind, row, visit) };
         self.add_under(key, Kind::OrMap, |slot, node| {
             let Node::OrMap(by_id) = node else { return None };
             by_id.add_node(id, kind, row, &mut |dots, place| visit(dots, (slot, NodePlace::OrMap(Box::new(place)))))
         })
     }
+}
+
+/// Reads the numbers of a tuple, and adds them to a list as items with fixed ids; see `json/tuple.rs`.
+fn add_tuple(slot: u32, node: &mut Node, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+    let (Node::List(list), Value::List(numbers)) = (node, row.element()?) else { return None };
+    let len = numbers.len();
+
+    let mut visit = |dots, place| visit(dots, (slot, NodePlace::List(Box::new(place))));
+    for (index, number) in numbers.into_iter().enumerate() {
+        let name = fixed_name(len, index);
+        let write = ItemEntry::inside(&name, (().into(), NodeEntry::LwwRegister((row.stamp(), number))));
+        row.graft(&mut **list, ItemEntry::kept(name), &mut visit);
+        row.graft(&mut **list, write, &mut visit);
+    }
+    Some(())
 }

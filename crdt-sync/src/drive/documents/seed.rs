@@ -98,6 +98,7 @@ impl Seed<'_> {
     ) -> Result<Causal<Document>, PlainError> {
         let mut planner = Planner::new(false);
         planner.path = path.to_vec();
+        planner.writer = Some(ReplicaId::from_bytes([1; 16]));
         let patch = plan(&mut planner).map(|()| planner.finish())?;
         let write_as = |writer| {
             let mut state = around.clone();

@@ -75,7 +75,6 @@ impl<'s> Place<'s> {
 /// A writer of bodies. Its methods return `None` to decline the whole row. Those that return `Some(bool)` say whether
 /// the body holds anything, and their caller takes back an empty one.
 pub(super) struct Body<'b> {
-    #[cfg_attr(not(feature = "serde"), expect(dead_code, reason = "only the rows of serde types are noted"))]
     pub(super) planner: &'b mut Planner,
     pub(super) to: &'b mut RowWriter,
 }
@@ -109,7 +108,8 @@ impl Body<'_> {
             Type::Of(Kind::LwwMap) => self.value(map, data),
             Type::Json | Type::WholeJson => {
                 check_json_in(map.view(), place.weight, data).ok()?;
-                JsonRows { to: self.to, is_whole: map.shape.of == Type::WholeJson }.new_key(data)
+                let fixes_tuples = self.planner.has_tuples();
+                JsonRows { to: self.to, is_whole: map.shape.of == Type::WholeJson, fixes_tuples }.new_key(data)
             }
             _ => self.tagged_body(start, place, data),
         }

@@ -11,7 +11,7 @@ import { bytesOfId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
 import type { LazyChanges } from "../parts.js";
 import { rising } from "../plain/compare.js";
-import { define, packedId, type RawStep, readData, readIndex } from "../plain/read.js";
+import { define, packedId, type RawStep, readData, readIndex, TUPLE_ID_PREFIX } from "../plain/read.js";
 import type { Fill } from "../rows/fill.js";
 import { readArray, readKeyedValues } from "../rows/json.js";
 import type { Json, JsonObject } from "./field.js";
@@ -308,6 +308,10 @@ function follow(field: Base<unknown>, cell: Cell, written: Map<string, Written>,
     else differs = follow(field, part, below, [...way, step], under(told, step.slice(1))) || differs;
   }
   cell.isStale ||= differs;
+
+  // An item of a tuple that comes or goes may hide or reveal a shorter tuple, in which nothing was written.
+  const affectsTuples = ([id, , value]: Update) => id.startsWith(TUPLE_ID_PREFIX) && cell.parts.has(id) === (value === undefined);
+  if (cell.tag === NO_ITEMS && updates.some(affectsTuples)) return cell.replace(read(field, way)[2], told) || differs;
   return (updates.length > 0 && cell.update(updates, told)) || differs;
 }
 

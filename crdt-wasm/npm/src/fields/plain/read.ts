@@ -38,6 +38,14 @@ export function idsOfPacked(length: number): readonly string[] {
   return (packedIds[length] ??= allPackedIds.slice(0, length));
 }
 
+/** How the fixed ids of a tuple's items begin. `crdt-core/src/types/json/tuple.rs` defines them. */
+export const TUPLE_ID_PREFIX = `${"f".repeat(31)}d:`;
+const tupleIds: (readonly string[] | undefined)[] = [];
+
+export function idsOfTuple(length: number): readonly string[] {
+  return (tupleIds[length] ??= Array.from({ length }, (_, index) => TUPLE_ID_PREFIX + (length * 16 + index)));
+}
+
 /** An assignment to `__proto__` would set the prototype. */
 export function define(record: Record<string, unknown>, key: string, value: unknown): void {
   if (key === "__proto__") Object.defineProperty(record, key, { value, enumerable: true });

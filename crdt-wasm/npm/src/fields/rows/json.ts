@@ -7,8 +7,8 @@ import type { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import type { Json, JsonObject } from "../json/field.js";
 import { idsOfSnapshots } from "../order.js";
-import { define, idsOfPacked } from "../plain/read.js";
-import { END, isList } from "./tags.js";
+import { define, idsOfPacked, idsOfTuple } from "../plain/read.js";
+import { END, isList, TUPLE } from "./tags.js";
 
 /** Stands in some rows, and gives the ids of their items in order. */
 export interface RowCursor {
@@ -60,10 +60,17 @@ function readJson(cursor: RowCursor): Json {
 
   const content = from.byte();
   if (content === END) return jsonOfRegister(register);
+  if (content === TUPLE) return readTuple(from);
   if (isList(content)) return readArray(cursor);
 
   // A long string lies in pieces, and its register counts them.
   return typeof register === "number" ? readKeyedValues(cursor).join("") : readObject(cursor);
+}
+
+function readTuple(from: Reader): Json {
+  const numbers = (readValue(from) as Value[]).map(jsonOfRegister);
+  idsOfSnapshots.set(numbers, idsOfTuple(numbers.length));
+  return Object.freeze(numbers);
 }
 
 /**

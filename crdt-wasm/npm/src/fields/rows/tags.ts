@@ -19,5 +19,8 @@ export const isList = (tag: number): boolean => (tag & KIND_BITS) === KINDS.list
 /** Whether its rows have ids, and not keys. */
 export const hasIds = (tag: number): boolean => isList(tag) || (tag & KIND_BITS) === KINDS.tree;
 
+/** A new tuple of JSON. Its body is the list of its numbers. */
+export const TUPLE = KINDS.list | JSON | 0x80;
+
 /** Whether it is an object or an array of JSON. */
 export const isJson = (tag: number): boolean => (tag & JSON) !== 0;
