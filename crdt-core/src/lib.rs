@@ -46,7 +46,7 @@
 //!
 //! | you need | use |
 //! |---|---|
-//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`List`], [`WholeMap`], [`Tree`], [`WholeJson`] |
+//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`List`], [`WholeMap`], [`Tree`], [`Json`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
@@ -249,7 +249,7 @@ pub use state::delta::Delta;
 pub use state::edit::Edit;
 #[doc(inline)]
 pub use types::{
-    WholeJson,
+    Json,
     counter::{Counter, GCounter, PnCounter},
     flag::EwFlag,
     list::{List, WholeList},
@@ -295,7 +295,7 @@ pub use {
     types::register::{Resolver, Siblings},
     types::set::RwSet,
     types::tree::{DocumentTree, Forest},
-    types::{Anchor, Json, Red, Side},
+    types::{Anchor, Red, Side, WholeJson},
     value::{Element, Fields, Float, Unreadable},
     versions::{Archive, ArchiveFull, Authors, Retention, Version},
     visibility::{Conflict, ConflictKind, ConflictWatch, Sender},

@@ -24,8 +24,8 @@
 //! | [`RichText`](crate::RichText) | text with marks, blocks, embeds and tables | as in a `Text`; one value wins for each key of a mark or attribute | yes |
 //! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; removing an item wins over editing it | yes |
 //! | [`Tree`](crate::Tree) | any type with "yes" here, in nodes that can be moved | each node is in one place, and there is no cycle; removing a node wins over editing it | yes |
-//! | [`WholeJson`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
-//! | [`Json`] | the same | the same, but two new objects or arrays at one place merge | yes |
+//! | [`Json`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
+//! | [`WholeJson`] | the same | the same, but of two new objects or arrays at one place, one wins | yes |
 //! | [`Red`] | any type, written in one order | the type's own rules; there are no concurrent edits | no |
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |

@@ -12,7 +12,7 @@
 
 #[doc(no_inline)]
 pub use crdt_core::{
-    Counter, Crdt, Custom, Document, EwFlag, List, LwwRegister, MvRegister, OrSet, ReplicaId, RichText, Text,
+    Counter, Crdt, Custom, Document, EwFlag, Json, List, LwwRegister, MvRegister, OrSet, ReplicaId, RichText, Text,
     Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, clocks::Dot, types::tree::Parent, values::Float,
 };
 

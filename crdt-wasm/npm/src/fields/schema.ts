@@ -351,7 +351,7 @@ export const t = {
       { item, whole: true },
     ),
 
-  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and is not validated against `T`. */
+  /** Like {@link t.json}, but of two new objects or arrays at one place, one wins whole. Neither type reads the data of the other. */
   wholeJson: <T extends object = JsonObject>(options?: ListOptions) =>
     type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "whole" }),
 
@@ -382,9 +382,8 @@ export const t = {
     ),
 
   /**
-   * An edit under a removed key can come back once that key is set again: prefer {@link t.wholeJson}.
-   *
-   * Unlike there, objects or arrays that are created concurrently under one key are merged, and arrays of numbers take far more space.
+   * A JSON object of any shape. Objects merge by key, and arrays by item. A short array of numbers is written as one value. It starts as
+   * `{}`, and is not validated against `T`.
    */
   json: <T extends object = JsonObject>(options?: ListOptions) =>
     type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "merged" }),
