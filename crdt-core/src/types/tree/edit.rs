@@ -67,8 +67,22 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         let in_force = tree.shape().edge_of(slot);
         let is_elsewhere = |edge: &u32| tree.graph.edge(*edge).parent != new.parent;
         let elsewhere = in_force.into_iter().chain(tree.graph.edges_below(slot, in_force)).find(is_elsewhere);
-        let kept = [in_force, in_force.and(elsewhere)];
-        self.put_move(node, new, &|edge| kept.contains(&Some(edge)))
+        let mut kept = [in_force, in_force.and(elsewhere)];
+
+        // Ranks cannot show that a move so far back was seen; see `visibility.rs`. So one of another writer is kept as
+        // an own copy.
+        let is_foreign = |edge: &mut u32| {
+            Some(*edge) != in_force
+                && tree.graph.edge(*edge).rank > RANK_OF_SHIFT
+                && tree.graph.dot(*edge).replica() != new.position.origin().replica()
+        };
+        let copy = kept[1].take_if(is_foreign).map(|edge| tree.graph.edge(edge).clone());
+
+        self.put_move(node, new, &|edge| kept.contains(&Some(edge)))?;
+        if let Some(copy) = copy {
+            self.put_copy(TreeEntry { node, what: What::Edge(copy) });
+        }
+        Ok(())
     }
 
     /// Moves a node with all below it to the end of the bin, unless it is a child of the bin already.

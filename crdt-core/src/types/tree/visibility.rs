@@ -11,6 +11,7 @@
 //! Ann moves n (rank 2), then Bob moves n (rank 3)    Bob had seen her move: no conflict
 //! Ann moves n (rank 2)  ∥  Bob moves n (rank 2)      the tie shows that they were concurrent: one is overruled
 //! Ann moves n (rank 2), and Bob's move has rank 7    nothing tells whether he had seen hers: it is outranked
+//! Ann moves n (rank 2), and Bob's have 3 and 4       the same: his last move may have retired one of rank 2
 //! ```
 
 use super::edit::RANK_OF_SHIFT;
@@ -21,7 +22,7 @@ use super::shape::slot_of;
 use crate::Parent;
 use crate::data::parent::TOPS;
 use crate::data::snapshot::spell_id;
-use crate::state::query::{Hidden, Visibility};
+use crate::state::query::{Detail, Hidden, Visibility};
 use crate::{Dot, Fields, Removable, Value};
 
 impl<M: Removable> Forest<M> {
@@ -43,13 +44,16 @@ impl<M: Removable> Forest<M> {
         let others = || graph.edges_of(node).map(|edge| graph.edge(edge)).filter(|edge| *edge != queried);
         let is_tied = others().any(|edge| edge.rank == queried.rank);
 
-        // Another writer has seen the queried move if nothing else explains a rank that is one higher: neither a tied
-        // move, nor the edge of a new ancestor.
+        // Whoever has made or copied the queried move has seen it. Another writer has if nothing else explains a rank
+        // that is one higher: neither a tied move, nor the edge of a new ancestor. Only the newest move can show that,
+        // as a further one may have retired the tied move.
         let writer = |edge: &Edge| edge.position.origin().replica();
+        let rank_max = others().next_back().map(|edge| edge.rank);
         let has_seen_queried = |later: &Edge| {
             let mut ancestors = slot_of(graph, later.parent).into_iter().flat_map(|parent| self.shape().way_up(parent));
-            writer(later) == writer(queried)
+            [writer(queried), visibility.dot.replica()].contains(&writer(later))
                 || (later.rank - 1 == queried.rank
+                    && Some(later.rank) == rank_max
                     && !is_tied
                     && !ancestors.any(|above| self.edge_of(above).is_some_and(|edge| edge.rank >= queried.rank)))
         };
@@ -59,7 +63,11 @@ impl<M: Removable> Forest<M> {
         let is_user_move = queried.rank > RANK_OF_SHIFT;
         let has_its_effect =
             shown.is_some_and(|shown| shown == queried || (shown.parent, queried.parent) == (Parent::Bin, Parent::Bin));
-        if !is_user_move || has_its_effect || others().any(|edge| edge.rank > queried.rank && has_seen_queried(edge)) {
+
+        // A move that was replaced knowingly needs no report. To write it again, all that outranks it still has to go.
+        let is_written_again = visibility.detail == Detail::All && !visibility.is_for_report;
+        let is_replaced = !is_written_again && others().any(|edge| edge.rank > queried.rank && has_seen_queried(edge));
+        if !is_user_move || has_its_effect || is_replaced {
             return;
         }
 
@@ -68,6 +76,13 @@ impl<M: Removable> Forest<M> {
         let winner = self.shape().edge_of(node).filter(|edge| weight(graph.edge(*edge)) > weight(queried));
         if let Some(winner) = winner {
             visibility.overrule(graph.dot(winner));
+
+            // The earlier moves of other writers go with it, or they would look lost in its place.
+            if is_written_again {
+                let is_rival = |edge: &Edge| edge.rank > RANK_OF_SHIFT && writer(edge) != writer(queried);
+                let rivals = graph.edges_of(node).filter(|edge| is_rival(graph.edge(*edge)));
+                visibility.blockers.extend(rivals.map(|edge| graph.dot(edge)));
+            }
         }
 
         // For the report, `origin` names the parent, which may only be still to come. `values` has the place that the
