@@ -29,7 +29,7 @@ use super::record::{Guard, Nesting, Record, Recorder, UndoMethod, first_of, undo
 use crate::data::shape::{Shape, Type};
 use crate::state::edit::{Ledger as _, Scope as _};
 use crate::state::indexed::{Indexed, first_entry, runs_among, set_of};
-use crate::state::query::{Covered, Label, Removal, Restore, Tag, Total};
+use crate::state::query::{Covered, Label, PackedItem, Removal, Restore, Tag, Total};
 use crate::visibility::Located;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, Migration};
 
@@ -183,15 +183,25 @@ impl<S: DotStore> Recorder<'_, S> {
     fn remove_writes(&mut self, added: &DotSet) {
         let mut with_copies = added.clone();
         let mut staying = DotSet::new();
-        let mut to_retire = DotSet::new();
+        let mut going = added.clone();
+        let mut items = Vec::new();
+        let mut numbers = Vec::new();
         for dots in runs_among(whole(self.root), added) {
             // Ask the store what goes with these dots: the `dependents`, which are all entries of a whole item that
             // they keep there, and their later `copies`. `staying` are the dots that edits of others rest on.
-            let removal = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
+            let mut entry = first_entry(whole(self.root), dots);
+            let removal = Removal::of(dots, going).ask(&mut entry, self.store(), None);
+            going = removal.going;
+
             // Spare what this undo has just put back. It was hidden there before a restore brought the item back.
-            to_retire.union_with(&removal.dependents.difference(self.added()));
+            if !removal.dependents.is_empty() {
+                items.push((dots.first(), removal.dependents.difference(self.added())));
+            }
             with_copies.union_with(&removal.copies.difference(self.added()));
             staying.union_with(&removal.staying);
+            if removal.packed.is_some() {
+                numbers.push((dots, entry));
+            }
 
             // A redo need not bring back a write in an item that is gone, so that is removed without a record.
             if removal.is_hidden {
@@ -199,8 +209,22 @@ impl<S: DotStore> Recorder<'_, S> {
             }
         }
 
-        to_retire.union_with(&with_copies.difference(&staying));
+        let mut to_retire = with_copies.difference(&staying);
+        for (keeper, entries) in items {
+            if !staying.contains(keeper) {
+                to_retire.union_with(&entries);
+            }
+        }
         self.retire_set(&to_retire);
+
+        // A packed number shows again by itself. It gets a copy all the same, as any other value that comes back does.
+        // Otherwise a concurrent removal of its array would leave nothing to report.
+        for (dots, mut copy) in numbers {
+            let removal = Removal::of(dots, DotSet::new()).ask(&mut copy, self.store(), None);
+            if removal.packed == Some(PackedItem::Shown) {
+                self.put_copy(copy);
+            }
+        }
     }
 
     /// Writes copies of the entries that `removed` holds under `dots`, and notes in `copies` which new dot stands for

@@ -119,20 +119,41 @@ pub(crate) struct Total {
 #[derive(Debug)]
 pub(crate) struct Removal {
     pub(crate) dots: DotRun,
+    /// All dots that the undo is about to remove.
+    pub(crate) going: DotSet,
     /// All entries of the whole item or node that the entry keeps there.
     pub(crate) dependents: DotSet,
     /// Later copies of the entry, which go too unless they are staying.
     pub(crate) copies: DotSet,
-    /// The dots that edits of others rest on.
+    /// The dots that edits of others rest on, and those without which a node would have no place.
     pub(crate) staying: DotSet,
     /// Whether a whole item or a node on the path is gone.
     pub(crate) is_hidden: bool,
+    /// Set if the entry lies at an item of a packed array. It is then turned into a write of the packed number.
+    pub(crate) packed: Option<PackedItem>,
+}
+
+/// What a reader sees of an item of a packed array in JSON.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum PackedItem {
+    /// The number with which the array was written.
+    Shown,
+    /// A later write has replaced or removed that number.
+    Covered,
 }
 
 impl Removal {
     /// Makes the query for these dots, with an empty answer.
-    pub(crate) fn of(dots: DotRun) -> Self {
-        Self { dots, dependents: DotSet::new(), copies: DotSet::new(), staying: DotSet::new(), is_hidden: false }
+    pub(crate) fn of(dots: DotRun, going: DotSet) -> Self {
+        Self {
+            dots,
+            going,
+            dependents: DotSet::new(),
+            copies: DotSet::new(),
+            staying: DotSet::new(),
+            is_hidden: false,
+            packed: None,
+        }
     }
 }
 

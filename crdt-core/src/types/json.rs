@@ -9,6 +9,7 @@
 //! overwrite.rs   finds the edits that only overwrite a register
 //! visibility.rs  decides which entries no reader sees
 //! sweep.rs       finds what is left of removed containers
+//! undo.rs        copies the packed numbers that an undo brings back
 //! ```
 //!
 //! A *packed* array keeps its numbers in one register. The *planner* compares a new value with the stored one, and
@@ -20,6 +21,7 @@ pub(crate) mod rows;
 pub(crate) mod shown;
 mod sweep;
 pub(crate) mod tuple;
+mod undo;
 pub(crate) mod visibility;
 mod write;
 

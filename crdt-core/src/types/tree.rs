@@ -9,6 +9,7 @@
 //! visibility.rs     what a reader does not see
 //! edit.rs      the cursor
 //! store.rs     adds and removes entries
+//! undo.rs      what an undo has to keep
 //! bytes.rs     the bytes
 //! ```
 
@@ -23,6 +24,7 @@ mod position;
 mod rows;
 mod shape;
 mod store;
+mod undo;
 mod visibility;
 
 pub use crate::data::parent::Parent;

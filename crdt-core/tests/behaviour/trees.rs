@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use crdt_core::laws::op::{TextOp, TreeOp, below};
 use crdt_core::laws::{self, Step as Turn, Store};
 use crdt_core::{
-    Causal, Change, Checkpoint, DecodeErrorKind, Delta, Document, DocumentTree, Dot, Edit, EditError, History,
-    Observed, Parent, Step, Text, Tree,
+    Causal, Change, Checkpoint, ConflictWatch, DecodeErrorKind, Delta, Document, DocumentTree, Dot, DotStore as _,
+    Edit, EditError, History, Observed, Parent, Step, Text, Timestamp, Tree,
 };
 use quickcheck::{Arbitrary, Gen};
 
@@ -283,6 +283,90 @@ fn an_undo_leaves_nodes_whole_and_keeps_those_of_others() {
         assert_eq!(show(&me.state), undone);
         let _ = me.edit(|tree| _ = history.redo(tree).keep());
         assert_eq!(show(&me.state), redone);
+    }
+}
+
+#[test]
+fn an_undo_keeps_a_move_whose_place_before_is_gone() {
+    for (steps, theirs, undone) in [
+        (&["move x"][..], "remove a", "b c x"),
+        (&["move x c, move x b"], "remove a", "b(x) c"),
+        (&["move x c", "move x b"], "remove c", "a b(x)"),
+        (&["trash x"], "remove a", "b c; bin: x"),
+        (&["move x b, move c b"], "remove a", "b(x) c"),
+        // The nodes that the move needs stay, too, and no others.
+        (&["create m, create n m, create k m, move x n"], "remove a", "b c m(n(x))"),
+        (&["create n", "move x n"], "remove a", "b c n(x)"),
+        (&["create n", "move x n"], "remove b", "a(x) c"),
+        (&["move x b"], "trash a", "b c; bin: a(x)"),
+    ] {
+        let mut me = started();
+        let mut history = History::new(9);
+        for step in steps {
+            let _ = me.edit(|tree| history.record(tree, |tree| run(tree, step)).keep());
+        }
+        me.merge(&me.fork(2).edit(|tree| run(tree, theirs)));
+
+        while history.can_undo() {
+            let _ = me.edit(|tree| _ = history.undo(tree).keep());
+        }
+        assert_eq!(show(&me.state), undone, "{steps:?}, then {theirs}");
+        assert_eq!(me.state.conflicts(), [], "{steps:?}, then {theirs}");
+    }
+}
+
+/// Ranks alone once took the third of the other's moves for an answer to the lost one.
+#[test]
+fn a_move_that_loses_unseen_is_reported_however_many_moves_each_side_makes() {
+    type Pattern = fn(usize) -> usize;
+    let patterns: [Pattern; 4] = [|nth| nth % 3, |nth| nth % 2, |_| 0, |nth| nth / 2 % 3];
+    let columns = [["d", "e", "f"], ["g", "h", "i"]];
+    let mut start = started();
+    for column in columns.as_flattened() {
+        let _ = start.edit(|tree| run(tree, &format!("create {column}, create y {column}")));
+    }
+    let node = |name: &str| start.state.ids().find(|node| title(&start.state, *node) == name).unwrap();
+    let card = node("x");
+
+    // The index alternates, so that a move within a column changes the order.
+    let play = |side: usize, moves: usize, pattern: Pattern| {
+        let mut replica = start.fork(2 + side as u128);
+        for nth in 0..moves {
+            let column = Parent::Node(node(columns[side][pattern(nth)]));
+            let _ = replica.edit(|tree| tree.move_to(card, column, nth % 2).unwrap());
+        }
+        replica
+    };
+    let sides = |side| (1..=10).flat_map(move |moves| patterns.map(|pattern| (moves, play(side, moves, pattern))));
+    let others: Vec<_> = sides(1).collect();
+
+    for (my_moves, me) in sides(0) {
+        for (their_moves, other) in &others {
+            let mut merged = me.state.clone();
+            let reports = ConflictWatch::new(Pages::plain_shape()).merge(&mut merged, &other.state.to_delta());
+            let loser = if merged.parent(card) == me.state.parent(card) { id(3) } else { id(2) };
+            let authors: Vec<_> = reports.iter().map(|report| report.dot.replica()).collect();
+            assert_eq!(authors, [loser], "{my_moves} moves ∥ {their_moves} moves");
+
+            // Either of them can bring the lost move back.
+            let lost_place = if loser == id(2) { me.state.parent(card) } else { other.state.parent(card) };
+            for mut writer in [me.fork(2).writer, me.fork(3).writer] {
+                let mut again = merged.clone();
+                let _ = again.try_edit(&mut writer, |tree| reports[0].write_again(tree, Timestamp::new(1, 0))).unwrap();
+                assert_eq!(again.parent(card), lost_place, "{my_moves} moves ∥ {their_moves} moves");
+                assert_eq!(again.conflicts(), [], "{my_moves} moves ∥ {their_moves} moves");
+            }
+        }
+    }
+
+    // Moves that follow each other are no conflict.
+    for pattern in patterns {
+        let mut other = play(0, 1, pattern).fork(3);
+        for nth in 0..10 {
+            let column = Parent::Node(node(columns[1][pattern(nth)]));
+            let _ = other.edit(|tree| tree.move_to(card, column, nth % 2).unwrap());
+            assert_eq!(other.state.conflicts(), [], "after move {nth}");
+        }
     }
 }
 

@@ -82,6 +82,7 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
                 add_dots_of(slot.get(kind), &mut near.found);
             }
         }
+        (Query::Removal(removal), _) => super::undo::answer(slot, entry, removal),
         (Query::Visibility(visibility), _) => {
             visibility.is_in_json = visibility.is_in_json || begins_json(slot, name, entry, visibility);
 

@@ -109,7 +109,14 @@ impl<M: Removable> Forest<M> {
         };
         match query {
             // Undoing a birth takes all entries of its node along.
-            Query::Removal(removal) if is_birth => add_entries(&mut removal.dependents),
+            Query::Removal(removal) => {
+                if is_birth {
+                    add_entries(&mut removal.dependents);
+                }
+                if let Some(node) = graph.find(id) {
+                    self.add_staying(node, edge, removal);
+                }
+            }
             // The last birth shows or hides the whole node, and may change the parent of its children. A merge removes
             // at most `going` entries, so with more births than that the node stays.
             Query::Reveal(Reveal { going, found }) if is_birth && !has_birth(*going) => {
