@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use crdt_core::{Conflict, ConflictWatch, Dot, Path};
 
-use crate::types::Steady;
+use crate::types::{Now, Steady, Wall};
 
 /// So long the first report from a live link waits for a second write: a few frames.
 const START: Duration = Duration::from_millis(60);
@@ -35,6 +35,8 @@ struct Stream {
     /// How often a writer has replaced a lost write.
     rounds: u32,
     ends_at: Steady,
+    /// When its last conflict has arrived.
+    last_at: Wall,
 }
 
 impl Conflicts {
@@ -57,11 +59,12 @@ impl Conflicts {
 
     /// Adds the conflict of a whole value to its stream. Returns it if it is to be reported now, and keeps it
     /// otherwise. `is_live` says that it came by a push, so that a further write may follow at once.
-    pub(super) fn hold(&mut self, conflict: Conflict, is_live: bool, now: Steady) -> Option<Conflict> {
+    pub(super) fn hold(&mut self, conflict: Conflict, is_live: bool, now: Now) -> Option<Conflict> {
         let index = self.streams.partition_point(|stream| stream.path < conflict.path);
         if self.streams.get(index).is_none_or(|stream| stream.path != conflict.path) {
-            self.streams
-                .insert(index, Stream { path: conflict.path.clone(), losses: Vec::new(), rounds: 0, ends_at: now });
+            let path = conflict.path.clone();
+            let stream = Stream { path, losses: Vec::new(), rounds: 0, ends_at: now.steady, last_at: now.wall };
+            self.streams.insert(index, stream);
         }
 
         let stream = &mut self.streams[index];
@@ -80,7 +83,8 @@ impl Conflicts {
         // A replaced loss shows that the writers keep overruling each other. Until one is seen, a live report waits
         // only briefly.
         stream.rounds += u32::from(stream.losses.len() < losses_before);
-        stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
+        stream.ends_at = now.steady + if is_live && stream.rounds == 0 { START } else { QUIET };
+        stream.last_at = now.wall;
         let dot = conflict.dot;
 
         // A conflict that did not come by a push is reported at once, unless its stream has gone on for some rounds.
@@ -91,6 +95,20 @@ impl Conflicts {
             self.due = Some(self.due.map_or(stream.ends_at, |due| due.min(stream.ends_at)));
         }
         report
+    }
+
+    /// Like [`release`](Self::release), before new conflicts join their streams. A pause that only the wall clock has
+    /// measured ends a stream, too, as the steady one stands still while a device sleeps.
+    pub(super) fn release_before(&mut self, now: Now) -> Vec<Conflict> {
+        let mut ended = Vec::new();
+        for stream in &mut self.streams {
+            if Duration::from_millis(now.wall.0.saturating_sub(stream.last_at.0)) >= 2 * QUIET {
+                ended.extend(stream.losses.drain(..).filter_map(|(_, held)| held));
+                stream.rounds = 0;
+            }
+        }
+        ended.append(&mut self.release(now.steady));
+        ended
     }
 
     /// Returns the delayed reports of the streams that have ended, and sets the timer for the others.

@@ -7,8 +7,8 @@ use core::time::Duration;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Steady(pub u64);
 
-/// A reading of the wall clock, in milliseconds since 1970. It may jump, also backwards. It is used only for
-/// timestamps.
+/// A reading of the wall clock, in milliseconds since 1970. It may jump, also backwards. It is used for
+/// timestamps, and never for a deadline.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Wall(pub u64);
 

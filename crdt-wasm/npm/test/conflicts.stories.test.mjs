@@ -166,6 +166,47 @@ test("merge reports the first conflicts of a stream at once, and its last one at
   assert.deepEqual([frames[0], frames[1], frames.at(-1), frames.length <= 6], [1, 2, 20, true], String(frames));
 });
 
+test("conflicts at one value that lie apart by the wall clock are no stream, and merge reports each at once", (context) => {
+  const pair = [0, 1].map(() => open({ x: t.lwwRegister() }));
+  const told = watched(pair[0]);
+  let nowMs = Date.now();
+  context.mock.method(Date, "now", () => nowMs);
+  for (let round = 1; round <= 5; round += 1) {
+    nowMs += 20_000;
+    pair.forEach((doc, nth) => doc.root.x.set([round, nth]));
+    meet(...pair);
+    assert.equal(told.at(-1).written[0], round);
+  }
+});
+
+for (const [name, change] of [["removal", (json, path) => json.deleteIn(path)], ["overwrite", (json, path) => json.setIn(path, 7)]]) {
+  for (const [points, path] of [[[10, 20], [0]], [[[10, 20], [30, 40]], [0, 0]]]) {
+    test(`a number that the undo of its ${name} brings back is reported if ${JSON.stringify(points)} is removed meanwhile`, () => {
+      const [ann, bob] = [0, 1].map(() => open({ shape: t.wholeJson() }));
+      const told = watched(ann);
+      const history = ann.undo({ captureMs: 0 });
+      ann.root.shape.setIn(["points"], points);
+      change(ann.root.shape, ["points", ...path]);
+      const changed = ann.snapshot();
+
+      // Alone, the steps lead back and forth, and leave nothing to report.
+      const walk = (step) => (history[step](), ann.snapshot().shape);
+      assert.deepEqual(["undo", "undo"].map(walk), [{ points }, {}]);
+      assert.deepEqual(ann.conflicts(), []);
+      assert.deepEqual(["redo", "redo"].map(walk), [{ points }, changed.shape]);
+
+      ann.root.shape.setIn(["points"], null);
+      ann.root.shape.setIn(["points"], points);
+      change(ann.root.shape, ["points", ...path]);
+      meet(ann, bob);
+      history.undo();
+      bob.root.shape.deleteIn(["points"]);
+      meet(ann, bob);
+      assert.deepEqual(told.map(({ kind, written, local }) => ({ kind, written, local })), [{ kind: "removed", written: 10, local: true }]);
+    });
+  }
+}
+
 const board = { cards: t.wholeList(t.struct({ title: t.text(), note: t.text() })), shapes: t.json() };
 
 test("a closed document that was sent reports who has removed its card and its object, until that is settled", () =>

@@ -43,7 +43,7 @@ pub(super) struct Merging {
 struct Timing {
     /// It was pushed on a link with no repair under way, so a further write may follow at once.
     is_live: bool,
-    now: Steady,
+    now: Now,
 }
 
 impl<S: Model> Replica<S> {
@@ -115,12 +115,11 @@ impl<S: Model> Replica<S> {
             self.links.get(peer).is_some_and(|link| link.kind != LinkKind::Hint) && !self.delivery.repairs.is_open(peer)
         };
         let (sender, timing) = match arrival {
-            Arrival::Record(record, from, now) => (
-                sender(None, None, !record.after.is_empty()),
-                Some(Timing { is_live: from.is_some_and(is_live), now: now.steady }),
-            ),
+            Arrival::Record(record, from, now) => {
+                (sender(None, None, !record.after.is_empty()), Some(Timing { is_live: from.is_some_and(is_live), now }))
+            }
             Arrival::State(received, frontier, now) => {
-                (sender(Some(received), frontier, true), Some(Timing { is_live: false, now: now.steady }))
+                (sender(Some(received), frontier, true), Some(Timing { is_live: false, now }))
             }
             Arrival::Other => (None, None),
         };
@@ -135,7 +134,7 @@ impl<S: Model> Replica<S> {
 
         // Delayed reports that are due go first, so that all stay in order.
         let mut reports =
-            timing.filter(|_| !found.is_empty()).map_or_default(|Timing { now, .. }| conflicts.release(now));
+            timing.filter(|_| !found.is_empty()).map_or_default(|Timing { now, .. }| conflicts.release_before(now));
         for conflict in found {
             // Only a conflict about a whole value can be delayed. `hold` returns the report that is due now, if any.
             reports.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
