@@ -33,7 +33,7 @@ fn a_state_passes_a_node_of_another_type_and_is_never_stored() {
     assert_matches!(a.presence::<u8>(NEVER), Err(PresenceError::InUse));
     ada.set("reading").unwrap();
     between.set(7).unwrap();
-    assert_matches!(ada.set("x".repeat(4_096)), Err(PresenceError::TooLarge));
+    assert_matches!(ada.set("x".repeat(256 << 10)), Err(PresenceError::TooLarge));
     let (_first, second) = (link(&a, &b), link(&b, &c));
     crate::soon(|| b.health().linked.len() == 2);
 
@@ -102,6 +102,14 @@ fn a_relay_pauses_a_lone_node_serves_a_newcomer_and_reports_a_lost_link() {
     let _second = connect(&b);
     sees(&ben, &[(a.id(), "here")]);
     assert!((0..10).all(|_| hears_gossip(patience)), "it beats again");
+
+    // Far more than the relay's burst, and the last state is the largest.
+    let selection = "x".repeat(250_000);
+    (0..1_000).for_each(|frame| ada.set(format!("{frame:4000}")).unwrap());
+    ada.set(&*selection).unwrap();
+    sees(&ben, &[(a.id(), &selection)]);
+    ada.set("here").unwrap();
+
     drop(first);
     sees(&ben, &[]);
     let _again = connect(&a);

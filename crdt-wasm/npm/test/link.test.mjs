@@ -497,7 +497,7 @@ test("presence reaches all that are linked in any way, and goes when its owner d
   await until(() => seen(1) === "Bob" && seen(2) === "");
   links.forEach((link) => link.close());
   await until(() => seen(1) === "", "who is cut off is gone after a while");
-  assert.throws(() => all[1].set("x".repeat(5000)), { code: "TOO_LARGE" });
+  assert.throws(() => all[1].set("x".repeat(256 << 10)), { code: "TOO_LARGE" });
   assert.ok(docs[0].encode().length < 60, "nothing of it is in the document");
   all.forEach((presence) => presence.close());
   docs.forEach((doc) => doc.dispose());

@@ -122,8 +122,30 @@ test("a document that was disposed of is not held by its presence", async () => 
   }, "it was collected", 5_000);
 });
 
+test("a selection of thousands of shapes reaches others, but no connection that is too narrow for it", async () => {
+  const [ann, bob, cy] = [make(), make(), make()];
+  const [[toBob, atBob], [toCy, atCy]] = [portPair(), portPair()];
+  const frameMax = 16_000;
+  let longest = 0;
+  connect(ann, toBob);
+  connect(bob, atBob);
+  connect(bob, { ...toCy, frameMax, send: (frame) => ((longest = Math.max(longest, frame.length)), toCy.send(frame)) });
+  connect(cy, atCy);
+  const [mine, near, far] = [ann, bob, cy].map((doc) => openPresence(doc));
+
+  const selected = Array.from({ length: 6_000 }, (_, nth) => `${ann.replicaId}:${100_000 + nth}`);
+  mine.set({ selected });
+  await until(() => near.snapshot().length === 1);
+  assert.deepEqual(near.snapshot()[0].state, { selected });
+
+  mine.set({ selected: [] });
+  await until(() => far.snapshot().length === 1);
+  assert.ok(longest <= frameMax, `${longest} bytes`);
+  for (const doc of [ann, bob, cy]) doc.dispose();
+});
+
 /** The limits of a relay for one link, from `crdt-sync/src/relay/documents/presence.rs`. */
-const RELAY = { bytesPerMs: (16 << 10) / 1_000, burstBytes: 64 << 10, messageBytes: 64 };
+const RELAY = { bytesPerMs: (16 << 10) / 1_000, burstBytes: 64 << 10, messageBytes: 64, fullCostBytes: 4_352 };
 const FRAME_MS = 16;
 
 /** Makes a document on a stopped clock, and sorts the states that it sends into those that a relay passes on and those that it drops. */
@@ -140,7 +162,9 @@ function behindRelay(context) {
   let paidAt = 0;
   context.mock.method(linksOf(doc.inside), "say", (bytes) => {
     const [, , , state] = decodeValue(bytes);
-    const next = Math.max(paidAt, performance.now()) + (bytes.length + RELAY.messageBytes) / RELAY.bytesPerMs;
+    const further = Math.max(bytes.length - RELAY.fullCostBytes, 0);
+    const cost = bytes.length - further + further / 32 + RELAY.messageBytes;
+    const next = Math.max(paidAt, performance.now()) + cost / RELAY.bytesPerMs;
     if (next - performance.now() > RELAY.burstBytes / RELAY.bytesPerMs) return void dropped.push(state);
     paidAt = next;
     passed.push(state);
@@ -148,7 +172,7 @@ function behindRelay(context) {
   return { clock, doc, passed, dropped };
 }
 
-for (const [count, bytes] of [[1, 0], [1, 1_000], [1, 4_000], [3, 4_000]]) {
+for (const [count, bytes] of [[1, 0], [1, 1_000], [1, 4_000], [3, 4_000], [1, 260_000]]) {
   test(`a relay drops nothing of a long drag, and gets the last state last: ${count} presences of ${bytes} bytes`, (context) => {
     const { clock, doc, passed, dropped } = behindRelay(context);
     const presences = Array.from({ length: count }, () => openPresence(doc));

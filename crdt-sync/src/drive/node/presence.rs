@@ -23,8 +23,8 @@ use crate::drive::core::watch::Watch;
 use crate::drive::core::{Data, Driver};
 use crate::types::{NodeError, PeerId, Steady};
 
-/// The most that somebody may show.
-const STATE_BYTES_MAX: usize = 4_096;
+/// The most that somebody may show: the ids of over 6,000 selected items.
+const STATE_BYTES_MAX: usize = 256 << 10;
 
 /// Shares short-lived state, such as a name and a cursor, with everyone who is connected.
 ///
@@ -41,7 +41,7 @@ const STATE_BYTES_MAX: usize = 4_096;
 ///
 /// **Cost.** Each change and each repetition sends the state and some 60 bytes on every link. In a large group, each
 /// member forwards them only to its few neighbours. A relay gets no
-/// repetitions while it has no other link for the document. A node keeps at most 1,024 others, and ignores further ones.
+/// repetitions while it has no other link for the document. A node keeps at most 1,024 others and 16 MiB of states, and ignores further ones.
 /// Somebody who has left takes one of these places until the timeout.
 ///
 /// ```
@@ -93,7 +93,7 @@ impl<S: Data> Node<S> {
 }
 
 impl<P: Element> Presence<P> {
-    /// Shows this state to others.
+    /// Shows this state to others. Call it as often as you like: others may skip some states, and get the newest one last.
     ///
     /// # Errors
     /// [`PresenceError::TooLarge`], or [`PresenceError::Node`] if the state does not
@@ -183,7 +183,7 @@ impl<P> fmt::Debug for PresenceChanges<P> {
 
 impl<P> Drop for Presence<P> {
     fn drop(&mut self) {
-        self.shared.room.update(|room| room.show(None));
+        self.shared.room.update(Room::leave);
         self.host.speak();
         self.host.dismiss::<Arc<SharedRoom>>();
         self.shared.stopped();
@@ -249,7 +249,7 @@ impl Observer for Arc<SharedRoom> {
 pub enum PresenceError {
     /// The presence of this node is open already. Share that one, or drop it first.
     InUse,
-    /// The state takes more than 4 KiB, or is nested deeper than 32 levels.
+    /// The state takes more than 256 KiB, or is nested deeper than 32 levels.
     TooLarge,
     /// The node is closed, its store has failed, or it has refused the state.
     Node(NodeError),

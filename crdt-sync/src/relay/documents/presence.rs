@@ -28,19 +28,15 @@ use crdt_core::ReplicaId;
 use self::runs::{RETENTION, Run, Runs};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::{Addressed, Observer};
-use crate::drive::node::presence::note::Note;
+use crate::drive::node::presence::note::{self, BYTES_MAX, Note};
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
 use crate::types::{PeerId, Steady};
 
-/// 4 KiB of what somebody shows, and around it who that is.
-const BYTES_MAX: usize = 4_096 + 256;
-/// What one link may say in the long run: a pointer that moves is some hundred bytes, twenty times a second.
+/// The [cost](note::cost) that one link may cause in the long run: a pointer that moves is some hundred bytes, twenty times a second.
 const BYTES_PER_SECOND: u64 = 16 << 10;
 /// What it may say at once after a silence: a page that opens speaks for its neighbours, too.
 const BURST_BYTES: u64 = 64 << 10;
 const RATE: Rate = Rate { amount: BYTES_PER_SECOND, per: Duration::from_secs(1), burst: BURST_BYTES };
-/// What a message costs beside its bytes: it is written once for each link of the document.
-const MESSAGE_BYTES: u64 = 64;
 /// The most hashes of messages that were forwarded without being kept. Tabs and peers send the same on several links.
 const REMEMBERED_MAX: usize = 1_024;
 /// The longest name of a run that is kept. Clients draw 16 bytes.
@@ -187,7 +183,7 @@ impl Presence {
     /// Counts a message against the rate limit of its link. Returns false if the link has used up its allowance.
     fn spend_allowance(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
         let now_us = now.0.saturating_mul(1_000);
-        self.links.entry(from).or_default().allowance.spend(bytes.len() as u64 + MESSAGE_BYTES, RATE, now_us)
+        self.links.entry(from).or_default().allowance.spend(note::cost(bytes.len()), RATE, now_us)
     }
 
     /// Records the hash of a message that was forwarded but not kept, so that its copies are dropped. Evicts the oldest

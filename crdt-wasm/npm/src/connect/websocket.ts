@@ -241,6 +241,7 @@ function carry(
     ordered: true,
     server: true,
     frameMax,
+    takesLonger: frameMax === FRAME_BYTES,
     onWatch: (asked, speak) => (socket instanceof Channel ? (socket.isWaiting = asked) : ([isWaiting, probe] = [asked, speak])),
     onAlive: socket instanceof Channel ? (listener) => (socket.onalive = listener) : undefined,
     get buffered() {

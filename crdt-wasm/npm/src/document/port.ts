@@ -32,6 +32,8 @@ export interface Port {
   readonly buffered?: number;
   /** The longest frame that this connection can carry, in bytes, if less than 1 MiB. Read once, when the port is opened. */
   readonly frameMax?: number;
+  /** @internal Whether `frameMax` is only the preferred size, so that what cannot be split may be longer. */
+  readonly takesLonger?: boolean;
   /** @internal A port with this watches its connection, and says now and then that it is alive. A quiet document stays silent there. */
   readonly onAlive?: ((listener: () => void) => void) | undefined;
   /** @internal Gets a function that says whether the other end owes an acknowledgement, and one that makes it speak. */

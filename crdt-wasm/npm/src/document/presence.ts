@@ -26,8 +26,8 @@ export interface Present<P> {
 /** Who else is connected, and the state that they show. */
 export interface Presence<P extends Value> extends Pick<Field<readonly Present<P>[]>, "snapshot" | "subscribe"> {
   /**
-   * Shows this state to others; `undefined` hides it. The limit is 4 KiB. Call it as often as you like: others may skip some states, and
-   * get the newest one last.
+   * Shows this state to others; `undefined` hides it. The limit is 256 KiB. Call it as often as you like: others may skip some states,
+   * and get the newest one last.
    * @throws `TOO_LARGE` above the limit, `DISPOSED` after `close`, and `BAD_VALUE` or `OUT_OF_RANGE` if the state is not a
    * {@link Value}.
    */
@@ -36,7 +36,10 @@ export interface Presence<P extends Value> extends Pick<Field<readonly Present<P
   close(): void;
 }
 
-const BYTES_MAX = 4096;
+const BYTES_MAX = 256 << 10;
+/** The most that a message adds to a state, and a frame to a message. */
+const ENVELOPE_BYTES = 256;
+const FRAME_BYTES = 32;
 const TIMEOUT_MS = 30_000;
 /** How long a page in the background may be silent: it misses one beat of two. */
 const BACKGROUND_MS = 150_000;
@@ -50,7 +53,11 @@ const BYTES_PER_SECOND = 14 << 10;
 const BURST_BYTES = 16 << 10;
 /** What a message costs at a relay beside its state: the rest of its bytes, and a fixed charge. */
 const MESSAGE_BYTES = 144;
+/** Beyond this size, a relay counts only one in 32 bytes of a message. */
+const FULL_COST_BYTES = 4352;
 
+const costOf = (stateBytes: number) =>
+  MESSAGE_BYTES + Math.min(stateBytes, FULL_COST_BYTES) + Math.max(stateBytes - FULL_COST_BYTES, 0) / 32;
 const durationMs = (bytes: number) => (1_000 * bytes) / BYTES_PER_SECOND;
 
 /** When the rate will have paid for the states sent so far. All presences of a document share its links, and so this time. */
@@ -104,17 +111,21 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     doc.inside.deferred.add(() => listeners.emit());
   };
 
+  // A frame that is too long for a connection would end it, again after each reconnection.
+  const send = (bytes: Uint8Array, except: string | undefined) =>
+    links.say(bytes, except, ({ port }) => port.takesLonger || bytes.length + FRAME_BYTES <= (port.frameMax ?? Infinity));
+
   const hidden = () => page.document?.visibilityState === "hidden";
   // Each time with a new number: it is what says that somebody is still there. Any message but a beat ends a pause.
   const say = (isAnswer = false, except?: string) => {
     const shown = state === undefined ? [] : [state, hidden() ? BACKGROUND_MS : 0, isAnswer];
     paused = except;
-    links.machine.quietly(() => links.say(encodeValue([run, (sequence += 2), doc.replicaId, ...shown]), except));
+    links.machine.quietly(() => send(encodeValue([run, (sequence += 2), doc.replicaId, ...shown]), except));
   };
 
   const sayNewest = () => {
     cancelWaiting = undefined;
-    paidAt.set(links, Math.max(paidAt.get(links) ?? 0, steady()) + durationMs(stateBytes + MESSAGE_BYTES));
+    paidAt.set(links, Math.max(paidAt.get(links) ?? 0, steady()) + durationMs(costOf(stateBytes)));
     say();
   };
 
@@ -133,7 +144,7 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
       return; // somebody's own use of these frames
     }
     if (message === run) paused = from;
-    if (!Array.isArray(message) || bytes.length > 2 * BYTES_MAX) return;
+    if (!Array.isArray(message) || bytes.length > BYTES_MAX + ENVELOPE_BYTES) return;
     const [who, number, replica, shown, silent] = message as Value[];
     if (typeof who !== "string" || typeof number !== "number" || typeof replica !== "string") return;
     if (!Number.isInteger(number) || number < 0 || !/^[0-9a-f]{32}$/.test(replica)) return;
@@ -144,7 +155,7 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     }
     const known = others.get(who);
     if (known && known.sequence >= number) return;
-    links.say(bytes, from);
+    send(bytes, from);
     // What says the same keeps its object, so that nobody draws it again.
     const same = known?.present?.replica === replica && shown !== undefined && equal(known.present.state, shown);
     const present = shown === undefined ? undefined : same ? known?.present : Object.freeze({ replica, state: shown as P });

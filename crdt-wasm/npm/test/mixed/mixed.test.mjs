@@ -102,6 +102,11 @@ for (const [name, server] of [["today's relay", today], [`the relay of ${RELEASE
     }
     presences.splice(2).forEach((presence) => presence.close());
     await until(() => presences.every((presence) => presence.snapshot().length === 1), "the newcomers have left", 8_000);
+
+    // The last release ignores a state of this size, and its links go on.
+    presences[1].set("x".repeat(250_000));
+    presences[1].set("small again");
+    await until(() => presences[0].snapshot()[0]?.state === "small again", "the next state arrives", 8_000);
   });
 }
 

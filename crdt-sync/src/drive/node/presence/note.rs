@@ -11,6 +11,22 @@ use super::STATE_BYTES_MAX;
 /// The longest silence that a sender may ask for. Pages in the background do.
 const SILENT_MS_MAX: u64 = 150_000;
 
+/// The longest message: what somebody shows, and around it who that is.
+pub(crate) const BYTES_MAX: usize = STATE_BYTES_MAX + 256;
+
+/// The bytes of a message that count fully against a rate limit.
+const FULL_COST_BYTES: usize = 4_352;
+/// Of the further bytes, one in so many counts. Even the largest state can then change every second.
+const FURTHER_BYTES_PER_COST: usize = 32;
+/// What a message costs beside its bytes: a relay writes it once for each link of the document.
+const MESSAGE_COST: u64 = 64;
+
+/// Returns what a message of so many bytes counts against the rate limit of a relay.
+pub(crate) fn cost(bytes: usize) -> u64 {
+    let further = bytes.saturating_sub(FULL_COST_BYTES);
+    (bytes - further + further / FURTHER_BYTES_PER_COST) as u64 + MESSAGE_COST
+}
+
 pub(crate) struct Note {
     /// Drawn when the sender opened its presence.
     pub(crate) run: String,
@@ -41,7 +57,7 @@ impl Note {
     /// Decodes a message of presence. Returns `None` if it is too long, or is other gossip, such as that of the
     /// membership.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        if bytes.len() > 2 * STATE_BYTES_MAX {
+        if bytes.len() > BYTES_MAX {
             return None;
         }
         let Value::List(items) = Value::decode(bytes).ok()? else { return None };

@@ -13,10 +13,16 @@ use std::time::Duration;
 
 use crdt_core::{Canonical as _, ReplicaId, Value};
 
-use super::note::Note;
+use super::note::{self, Note};
 use crate::types::{PeerId, Steady};
 
 const OTHERS_MAX: usize = 1_024;
+/// The most bytes that the states of all others take together.
+const STATES_BYTES_MAX: usize = 16 << 20;
+/// A relay drops what costs more than 16 KiB a second, after a burst of 64 KiB. News stays below both, which leaves room
+/// for repetitions, answers, and messages that the network has bunched.
+const COST_PER_SECOND: u64 = 14 << 10;
+const BURST_MS: u64 = 1_000;
 /// The shortest time between two repetitions. Newcomers within it get one answer together.
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -31,6 +37,8 @@ pub(super) struct Room {
     others: BTreeMap<String, Other>,
     /// When the state is repeated next. Answers do not move this, because a relay passes them only to newcomers.
     repeat_at: Steady,
+    /// When the rate will have paid for the news sent so far.
+    paid_at: Steady,
     /// When the next beat is.
     pub(super) due: Steady,
     /// The link to a relay at which nobody listens, and which therefore gets no repetitions.
@@ -63,6 +71,7 @@ impl Room {
             timeout,
             others,
             repeat_at: Steady(0),
+            paid_at: Steady(0),
             due: Steady(0),
             paused: None,
             changes: 0,
@@ -77,10 +86,16 @@ impl Room {
         all
     }
 
-    /// Sets the state of this run, or withdraws it with `None`, and makes a beat due at once.
+    /// Sets the state of this run, or withdraws it with `None`, and makes a beat due as soon as the rate allows.
     pub(super) fn show(&mut self, state: Option<Value>) {
         self.state = state;
         self.has_news = true;
+        self.due = self.due.min(Steady(self.paid_at.0.saturating_sub(BURST_MS)));
+    }
+
+    /// Withdraws the state with a beat that is due at once, as there will be no later one.
+    pub(super) fn leave(&mut self) {
+        self.show(None);
         self.due = Steady(0);
     }
 
@@ -108,10 +123,17 @@ impl Room {
         let before = self.others.len();
         self.others.retain(|_, other| now <= other.until);
         self.changes += u64::from(self.others.len() < before);
-        (has_news || self.state.is_some()).then(|| {
-            self.number += 2;
-            Note::encode(&self.run, self.number - 2, me, self.state.clone(), is_answer)
-        })
+        if !has_news && self.state.is_none() {
+            return None;
+        }
+
+        let message = Note::encode(&self.run, self.number, me, self.state.clone(), is_answer);
+        self.number += 2;
+        if has_news {
+            let price_ms = (1_000 * note::cost(message.len())).div_ceil(COST_PER_SECOND);
+            self.paid_at = self.paid_at.max(now) + Duration::from_millis(price_ms);
+        }
+        Some(message)
     }
 
     /// Checks whether a message is a relay's word that nobody there listens to this run. If so, it pauses the
@@ -147,7 +169,17 @@ impl Room {
         }
 
         let shown = note.state.map(|state| (note.replica, state.encode()));
-        self.changes += u64::from(known.and_then(|known| known.shown.as_ref()) != shown.as_ref());
+        let before = known.and_then(|known| known.shown.as_ref());
+
+        // Only a state that grows can exceed the bound, so a moving pointer seldom pays for this sum.
+        let size = |shown: Option<&(ReplicaId, Vec<u8>)>| shown.map_or(0, |(_, state)| state.len());
+        let growth = size(shown.as_ref()).saturating_sub(size(before));
+        let sizes = self.others.values().map(|other| size(other.shown.as_ref()));
+        if growth > 0 && sizes.sum::<usize>() + growth > STATES_BYTES_MAX {
+            return false;
+        }
+
+        self.changes += u64::from(before != shown.as_ref());
         let until = now + self.timeout.max(note.silent);
         self.others.insert(note.run, Other { number: note.number, shown, until, is_lost: false });
         true

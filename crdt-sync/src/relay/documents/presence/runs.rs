@@ -12,11 +12,12 @@ use std::time::Duration;
 
 use crdt_core::ReplicaId;
 
-use crate::drive::node::presence::note::Note;
+use crate::drive::node::presence::note::{self, Note};
 use crate::types::{PeerId, Steady};
 
-/// The most that the runs of one link may weigh. The link of a peer carries those of all its clients.
-pub(super) const LINK_BYTES_MAX: usize = 64 << 10;
+/// The most that the runs of one link may weigh: the largest state, and others beside it. The link of a peer carries
+/// those of all its clients.
+pub(super) const LINK_BYTES_MAX: usize = note::BYTES_MAX + (64 << 10);
 /// The weight of a run beside its message: its name, and its place in the table.
 const RUN_BYTES: usize = 192;
 /// The most runs that are kept without a link, so that a late message cannot bring them back.

@@ -20,7 +20,7 @@ fn passed(presence: &mut Presence, from: PeerId, len: usize, now: Steady) -> u64
 #[test]
 fn a_link_has_a_burst_and_then_a_rate_of_its_own() {
     let mut presence = Presence::default();
-    let cost = 100 + MESSAGE_BYTES;
+    let cost = note::cost(100);
     assert_eq!(passed(&mut presence, LINK, 100, START), BURST_BYTES / cost);
     assert_eq!(passed(&mut presence, LINK, 100, START), 0);
     let per_second = passed(&mut presence, LINK, 100, Steady(START.0 + 1_000));
@@ -36,8 +36,9 @@ fn a_link_has_a_burst_and_then_a_rate_of_its_own() {
 #[test]
 fn what_is_too_long_is_left_out_and_costs_nothing() {
     let mut presence = Presence::default();
-    assert_eq!(passed(&mut presence, LINK, BYTES_MAX + 1, START), 0);
-    assert_eq!(passed(&mut presence, LINK, BYTES_MAX, START), BURST_BYTES / (BYTES_MAX as u64 + MESSAGE_BYTES));
+    let mut passed = |len| (1..=20).filter(|byte| presence.receive(LINK, &vec![*byte; len], START)).count() as u64;
+    assert_eq!(passed(BYTES_MAX + 1), 0);
+    assert_eq!(passed(BYTES_MAX), BURST_BYTES / note::cost(BYTES_MAX));
 }
 
 #[test]
@@ -197,13 +198,13 @@ fn beats_take_no_memory_and_all_but_direct_states_expires() {
 fn runs_above_the_bound_of_a_link_are_forwarded_once_and_not_kept() {
     let mut presence = room(2);
     let mut now = START;
-    for client in 10..1_000 {
+    for client in 10..2_000 {
         now = now + Duration::from_millis(20);
         assert!(presence.receive(LINK, &shown(client, 1), now));
         assert!(!presence.receive(PeerId(2), &shown(client, 1), now));
     }
     let kept = presence.runs.all().count();
-    assert!(kept > DEPARTED_MAX && kept * size_of::<Run>() < LINK_BYTES_MAX, "{kept}");
+    assert!((DEPARTED_MAX + 1..1_900).contains(&kept) && kept * size_of::<Run>() < LINK_BYTES_MAX, "{kept}");
     presence.link_down(LINK, &|_| true);
     assert_eq!(presence.runs.all().count(), DEPARTED_MAX + 1);
 }

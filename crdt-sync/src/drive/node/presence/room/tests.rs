@@ -93,10 +93,62 @@ fn a_lost_state_counts_again_only_after_a_new_link() {
 fn broken_messages_and_crowds_are_left_out() {
     let mut room = Room::new(1, TIMEOUT);
     assert!((0..SHOWN.len()).all(|len| !room.hear(&SHOWN[..len], Steady(0))));
-    assert!(!room.hear(&Note::encode("run", 1, ADA, Some("x".repeat(9_000).into()), false), Steady(0)));
+    assert!(!room.hear(&Note::encode("run", 1, ADA, Some("x".repeat(note::BYTES_MAX).into()), false), Steady(0)));
     let heard =
         (0..2 * OTHERS_MAX).filter(|run| room.hear(&Note::encode(&run.to_string(), 1, ADA, None, false), Steady(0)));
     assert_eq!(heard.count(), OTHERS_MAX);
     room.beat(ADA, Steady(40_000));
     assert!(room.hear(SHOWN, Steady(40_000)), "there is room again");
+}
+
+#[test]
+fn large_states_are_left_out_once_they_fill_the_room() {
+    let mut room = Room::new(1, TIMEOUT);
+    let state_bytes = 200_000;
+    let large = |run: usize| Note::encode(&run.to_string(), 1, ADA, Some("x".repeat(state_bytes).into()), false);
+    let heard = (0..100).filter(|run| room.hear(&large(*run), Steady(0)));
+    assert_eq!(heard.count(), STATES_BYTES_MAX / state_bytes);
+    assert!(room.hear(SHOWN, Steady(0)), "a small one still fits");
+}
+
+#[test]
+fn a_relay_drops_nothing_of_a_long_drag_and_gets_the_last_state_last() {
+    // The limits of a relay for one link.
+    const RELAY_COST_PER_SECOND: u64 = 16 << 10;
+    const RELAY_BURST_COST: u64 = 64 << 10;
+    const FRAME_MS: u64 = 16;
+    const FRAMES: u64 = 1_000;
+    for bytes in [0, 1_000, 4_000, 260_000] {
+        let mut room = Room::new(1, TIMEOUT);
+        let mut cost = 0;
+        let state = |frame: u64| Value::List(vec![frame.into(), "x".repeat(bytes).into()]);
+        let mut passed = Vec::new();
+        for ms in 1..=FRAMES * FRAME_MS + 1_000 {
+            if ms % FRAME_MS == 0 && ms / FRAME_MS <= FRAMES {
+                room.show(Some(state(ms / FRAME_MS)));
+            }
+            if let Some(message) = room.beat(ADA, Steady(ms)) {
+                cost += note::cost(message.len());
+                assert!(cost <= RELAY_BURST_COST + ms * RELAY_COST_PER_SECOND / 1_000, "{bytes} bytes at {ms} ms");
+                passed.push(message);
+            }
+        }
+
+        assert!(Note::decode(passed.last().unwrap()).unwrap().state == Some(state(FRAMES)));
+        let passed_min = if bytes == 0 { FRAMES } else { FRAMES * FRAME_MS / 1_000 };
+        assert!(passed.len() as u64 >= passed_min, "{} states of {bytes} bytes", passed.len());
+    }
+}
+
+#[test]
+fn leaving_is_told_at_once_although_a_state_waits_for_its_turn() {
+    let mut room = Room::new(1, TIMEOUT);
+    let mut say = || {
+        room.show(Some("x".repeat(4_000).into()));
+        room.beat(ADA, Steady(0))
+    };
+    assert!((0..100).any(|_| say().is_none()));
+
+    room.leave();
+    assert_eq!(Note::decode(&room.beat(ADA, Steady(0)).unwrap()).unwrap().state, None);
 }
