@@ -199,11 +199,15 @@ pub use state::causal::report::{Report, Reporting};
 pub use state::edit::fill::Built;
 #[doc(hidden)]
 pub use state::edit::overwrite::Overwrite;
+#[doc(hidden)]
+pub use state::edit::rollback::Rollback;
 
 #[doc(hidden)]
 pub use collections::small;
 #[doc(hidden)]
 pub use data::change::Outline;
+#[doc(hidden)]
+pub use history::{Joins, RecordedOverwrite, Recording, Rewrite};
 #[doc(hidden)]
 pub use migration::{Need, OldFieldsCache};
 

@@ -182,6 +182,8 @@ pub mod store {
 
 // The names that the first page shows.
 pub use replica::Health;
+#[doc(hidden)]
+pub use replica::Tentative;
 pub use storage::MemoryStorage;
 #[cfg(feature = "redb")]
 pub use stores::redb::RedbStorage;

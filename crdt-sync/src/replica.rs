@@ -32,6 +32,7 @@ pub(crate) use delivery::inbox::{Inbox, missing_cause};
 pub use flow::peers::ReplicaStatus;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(crate) use flow::sleep::Sleeping;
+pub use flow::tentative::Tentative;
 pub use health::{Health, VotersHealth};
 pub use links::Transmit;
 #[cfg(feature = "relay")]

@@ -6,7 +6,7 @@
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::Call;
-use crdt_sync::crdt_core::{Document, Draft, ReplicaId, Report, Reporting};
+use crdt_sync::crdt_core::{Delta, Document, Draft, ReplicaId, Report, Reporting};
 
 use crate::code::Code;
 use crate::replica::{Doc, Editor};
@@ -19,12 +19,40 @@ pub(crate) struct Trial {
     validity: Result<(), Code>,
 }
 
+/// A draft as it was at a [savepoint](crate::savepoint).
+pub(crate) struct SavedDraft {
+    delta: Box<Delta<Document>>,
+    validity: Result<(), Code>,
+}
+
 impl Doc {
     /// The id under which edits are made now.
     pub(crate) fn writer(&self) -> ReplicaId {
         match &self.trial {
             Some(Trial { draft: Some(draft), .. }) => draft.writer().id(),
             _ => self.replica.id(),
+        }
+    }
+
+    /// The last counter that was used under that id.
+    pub(crate) fn last_issued(&self) -> u64 {
+        match &self.trial {
+            Some(Trial { draft: Some(draft), .. }) => draft.writer().last(),
+            _ => self.replica.last_issued(),
+        }
+    }
+
+    /// Copies what the draft has written so far, if there is one.
+    pub(crate) fn save_draft(&self) -> Option<SavedDraft> {
+        let Some(Trial { draft: Some(draft), validity }) = &self.trial else { return None };
+        Some(SavedDraft { delta: Box::new(draft.delta().clone()), validity: *validity })
+    }
+
+    /// Takes back the edits of the draft since it was saved, also one that has failed.
+    pub(crate) fn restore_draft(&mut self, saved: SavedDraft) {
+        if let Some(Trial { draft: Some(draft), validity }) = &mut self.trial {
+            draft.return_to(*saved.delta);
+            *validity = saved.validity;
         }
     }
 

@@ -30,6 +30,7 @@ mod read;
 mod replica;
 mod rich;
 mod rows;
+mod savepoint;
 mod seam;
 mod table;
 mod tables;

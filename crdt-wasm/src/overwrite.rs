@@ -32,7 +32,7 @@ use crate::change;
 use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::edit::Op;
-use crate::replica::Doc;
+use crate::replica::{Doc, EditMode};
 use crate::seam::{number, with_overwrites};
 use crate::tables::Overwritten;
 
@@ -281,23 +281,26 @@ impl Doc {
     /// [`make_overwrites`](Self::make_overwrites), kept out of line because most calls begin with that.
     #[inline(never)]
     fn make_waiting_overwrites(&mut self) {
-        let Overwrites { made, waiting, to_retire, .. } = &mut self.overwrites;
+        // Both lists are put back, so that their memory serves again.
+        let mut made = core::mem::take(&mut self.overwrites.made);
+        let mut waiting = core::mem::take(&mut self.overwrites.waiting);
+        self.overwrites.to_retire = DotSet::new();
+
         let made_before = made.len();
-        *to_retire = DotSet::new();
         made.reserve(waiting.len());
-        let edited = self.replica.try_edit_reporting(self.now, None, |root| {
+        let edited = self.try_edit(EditMode::Reported(None), &mut |root, _| {
             for Waiting { old, stamp, value } in waiting.drain(..) {
                 made.push(root.overwrite(old, stamp, value).ok_or(Code::Unavailable)?);
             }
-            Ok::<(), Code>(())
+            Ok(())
         });
-        assert_matches!(edited, Ok(Ok(_)), "an overwrite waits only if nothing can refuse it");
+        assert_matches!(edited, Ok(_), "an overwrite waits only if nothing can refuse it");
 
-        if let Some(history) = self.histories.get_mut(self.recording) {
-            for overwrite in &made[made_before..] {
-                history.join_overwrite(self.replica.state(), overwrite);
-            }
+        for overwrite in &made[made_before..] {
+            self.note_overwrite(overwrite);
         }
+        self.overwrites.made = made;
+        self.overwrites.waiting = waiting;
         self.settle();
     }
 
@@ -338,7 +341,7 @@ impl Doc {
         let Overwrites { made, targets, needs_report, .. } = &self.overwrites;
 
         // The counts can differ if a stack overflow has interrupted JavaScript between a write and its note.
-        let is_known = made.iter().filter(|it| has_changed(it)).count() == noted;
+        let is_known = made.iter().filter(|it| it.changes_value()).count() == noted;
 
         // The changes of JSON are ordered by field, and not by turn. So a summary cannot place overwrites in JSON among
         // other edits of JSON.
@@ -347,13 +350,16 @@ impl Doc {
     }
 }
 
-/// Returns whether an overwrite has written another value than the register had.
-fn has_changed(overwrite: &Overwrite) -> bool {
-    // Each is a pair of a timestamp and a value.
-    overwrite.before.1 != overwrite.after.1
-}
-
 impl Overwrites {
+    pub(crate) fn needs_report(&self) -> bool {
+        self.needs_report
+    }
+
+    /// Forgets all overwrites, for a rollback to a point at which there were none but those in the report.
+    pub(crate) fn discard(&mut self, needs_report: bool) {
+        *self = Self { needs_report, ..Self::default() };
+    }
+
     /// Returns whether `dots` may include the dot of an applied overwrite. An edit that retires one has touched the
     /// same register, so the overwrites then need a report.
     pub(crate) fn may_be_among(&self, dots: &DotSet) -> bool {
@@ -377,7 +383,7 @@ impl Overwrites {
         let values = out.later();
         let mut runs = Vec::<(Turn, usize)>::new();
         for (overwrite, target) in self.made.iter().zip(&self.targets) {
-            if target.in_json.is_empty() && has_changed(overwrite) {
+            if target.in_json.is_empty() && overwrite.changes_value() {
                 out.value(&overwrite.before.1);
                 out.value(&overwrite.after.1);
                 match runs.last_mut() {

@@ -44,6 +44,11 @@ impl<T> Table<T> {
         self.slots.get_mut((number & INDEX) as usize).filter(|slot| slot.number == number)?.item.as_mut()
     }
 
+    /// All items, each with its number.
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (u32, &mut T)> {
+        self.slots.iter_mut().filter_map(|slot| Some((slot.number, slot.item.as_mut()?)))
+    }
+
     pub(crate) fn remove(&mut self, number: u32) -> Option<T> {
         let at = number & INDEX;
         let slot = self.slots.get_mut(at as usize).filter(|slot| slot.number == number)?;

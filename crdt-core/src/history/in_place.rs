@@ -10,11 +10,36 @@
 use alloc::vec::Vec;
 
 use super::record::Record;
-use super::{History, Recording};
+use super::{History, Joins, Recording, Rewrite};
 use crate::state::indexed::Indexed;
 use crate::state::query::Context;
 use crate::types::record::overwrite::swap;
-use crate::{Causal, Document, Dot, Overwrite};
+use crate::{Causal, Document, Dot, DotStore, Overwrite};
+
+/// An overwrite with all that a history needs from the state, so that it can wait while further edits are made.
+#[doc(hidden)]
+pub struct RecordedOverwrite {
+    overwrite: Overwrite,
+    entry: <Document as DotStore>::Entry,
+    left: Context,
+    seed: u64,
+}
+
+impl RecordedOverwrite {
+    /// Reads an overwrite from a state that is as [`History::join_overwrite`] needs it.
+    #[must_use]
+    pub fn new(state: &Causal<Document>, overwrite: Overwrite) -> Self {
+        let mut entry = state.held.entry(overwrite.new).expect("the new write is live");
+        let left = Context::default().ask(&mut entry, Some(&state.held.store), None);
+        Self { overwrite, entry, left, seed: state.hash_seed() }
+    }
+}
+
+impl core::fmt::Debug for RecordedOverwrite {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        self.overwrite.fmt(f)
+    }
+}
 
 impl History<Document> {
     /// Adds an [overwrite](crate::Edit::overwrite) to the latest step, as recording the write and joining it would.
@@ -22,53 +47,72 @@ impl History<Document> {
     /// Since then, `state` may only have overwritten other registers. No write on the way to this one may have lost to a tag of JSON.
     #[doc(hidden)]
     pub fn join_overwrite(&mut self, state: &Causal<Document>, overwrite: &Overwrite) {
+        let held = &state.held;
+        let place = || held.live.get(overwrite.new).expect("the new write is live");
+        let copy = |to: &mut Indexed<Document>, dot: Dot| to.copy_in(dot.into(), &held.store, &place());
+        if self.needs_record(overwrite, &copy) {
+            let mut entry = held.store.entry(overwrite.new, &place());
+            let left = Context::default().ask(&mut entry, Some(&held.store), None);
+            self.add_record(overwrite, &copy, left, state.hash_seed());
+        }
+    }
+
+    /// Like [`join_overwrite`](Self::join_overwrite), whatever has become of the state since.
+    #[doc(hidden)]
+    pub fn join_recorded_overwrite(&mut self, RecordedOverwrite { overwrite, entry, left, seed }: RecordedOverwrite) {
+        let copy = |to: &mut Indexed<Document>, dot: Dot| to.put_in(dot, entry.clone());
+        if self.needs_record(&overwrite, &copy) {
+            self.add_record(&overwrite, &copy, left, seed);
+        }
+    }
+
+    /// Takes in an overwrite that an undo need not take back by itself. Returns true, and changes nothing, for any other.
+    fn needs_record(&mut self, overwrite: &Overwrite, copy: &CopyEntry<'_>) -> bool {
         let Overwrite { old, new, .. } = *overwrite;
+        if !self.is_open {
+            let Some(rewrite) = Rewrite::of(overwrite) else { return true };
+            self.follow(&rewrite);
+            return false;
+        }
 
         // If the open step wrote the old value itself, the new dot only takes the place of the one that its records
         // name.
-        let named = if self.is_open { self.overwrites.replace(old, new) } else { None };
-        let Some(named) = named else { return self.add_record(&state.held, overwrite) };
+        let Some(named) = self.overwrites.replace(old, new) else { return true };
         self.overwrites.note_last(new);
 
         // The history holds the write that its records name, and the latest one.
         if named == old {
-            copy_entry(&state.held, new, &mut self.written, new);
+            copy(&mut self.written, new);
         } else {
             self.written.swap_write(old, new, overwrite.after.clone(), swap);
         }
+        false
     }
 
     /// Adds a record for an overwrite whose old value an undo has to bring back, and joins it to the latest step.
-    /// `held` is the state after the overwrite, so the old entry has to be rebuilt from the new one.
-    fn add_record(&mut self, held: &Indexed<Document>, overwrite: &Overwrite) {
+    /// `left` is what the overwrite has left in the register. An undo brings the old write back only if that is unchanged.
+    fn add_record(&mut self, overwrite: &Overwrite, copy: &CopyEntry<'_>, left: Context, seed: u64) {
         let Overwrite { old, new, .. } = *overwrite;
-        let seed = held.live.seed();
         self.adopt_seed(seed);
 
         // The old entry differs from the new one only in its write. So `removed` gets a copy of the new entry under the
         // old dot, and then the value from before is swapped into that copy.
-        copy_entry(held, new, &mut self.written, new);
-        copy_entry(held, new, &mut self.removed, old);
+        copy(&mut self.written, new);
+        copy(&mut self.removed, old);
         self.removed.swap_write(old, old, overwrite.before.clone(), swap);
 
         let mut record = Record::new();
         record.added.insert(new);
         record.written.insert(new);
         record.removed.insert(old);
-        // The query `Context` reads what the overwrite has left in the register, and `guard` notes it. An undo brings
-        // the old write back only if that is unchanged.
-        let mut entry = held.entry(new).expect("the new write is live");
-        record.guard(old.into(), Context::default().ask(&mut entry, Some(&held.store), None));
+        record.guard(old.into(), left);
+
         // The entries are in the history's stores already, so the recording has none.
-        self.add_recording(
-            Recording { step: Vec::from([record]), removed: None, written: None, undone: None, seed },
-            super::Joins::Step,
-        );
+        let step = Vec::from([record]);
+        let recording = Recording { step, removed: None, written: None, undone: None, rewrite: None, seed };
+        self.add_recording(recording, Joins::Step);
     }
 }
 
-/// Copies the entry of a live dot into one of the history's stores, where it gets the dot `copy`.
-fn copy_entry(from: &Indexed<Document>, dot: Dot, to: &mut Indexed<Document>, copy: Dot) {
-    let place = from.live.get(dot).expect("the new write is live");
-    to.copy_in(copy.into(), &from.store, &place);
-}
+/// Copies the new entry of an overwrite into one of the history's stores, under the given dot.
+type CopyEntry<'a> = dyn Fn(&mut Indexed<Document>, Dot) + 'a;

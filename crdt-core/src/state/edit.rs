@@ -15,6 +15,7 @@ mod expired;
 pub(crate) mod fill;
 mod keeping;
 pub(crate) mod overwrite;
+pub(crate) mod rollback;
 mod scope;
 #[cfg(not(crdt_small))]
 mod stored_keys;

@@ -38,7 +38,7 @@ macro_rules! queries {
 }
 
 queries! {
-    Context, Restore, Label, Amount, Total, Removal, Copies, Identity, Covered,
+    Context, Restore, Label, Amount, Total, Removal, Copies, Identity, Untimed, Covered,
     Sharers, Reveal, Overruled,
     Visibility, Near, Basis,
     Reissue,
@@ -185,6 +185,10 @@ pub(crate) struct Identity {
     /// Equal entries with equal keys can share one copy. `None` if no entry at this place can.
     pub(crate) key: Option<[i64; 3]>,
 }
+
+/// Clears the timestamp of the entry, so that two writes of one value are equal.
+#[derive(Debug)]
+pub(crate) struct Untimed;
 
 /// Tells whether the entry of `dot` is a mark that shows nowhere, and would be reported as a conflict. It is not, if an undo of
 /// the removed entries can bring back some of its characters.
@@ -399,11 +403,13 @@ impl Undoing {
         if let Query::Reissue(reissue) = &self.query { Some((reissue.dot, &reissue.renaming)) } else { None }
     }
 
-    /// Overwrites the timestamp of an entry, if the query makes a copy of it and gives a new time. Last-writer-wins
-    /// stores call this for every query. Without a new time, a copy keeps that of its original.
+    /// Overwrites the timestamp of an entry, if the query clears it, or makes a copy and gives a new time.
+    /// Last-writer-wins stores call this for every query. Without a new time, a copy keeps that of its original.
     pub(crate) fn restamp(&self, stamp: &mut Timestamp) {
-        if let Query::Restore(Restore { stamp: Some(new), .. }) = self.query {
-            *stamp = new;
+        match self.query {
+            Query::Restore(Restore { stamp: Some(new), .. }) => *stamp = new,
+            Query::Untimed(_) => *stamp = Timestamp::default(),
+            _ => {}
         }
     }
 }

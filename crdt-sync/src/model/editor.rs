@@ -2,6 +2,8 @@
 //!
 //! The replica calls an [`Editor`], which hides the closure and its cursor type behind a trait object.
 
+use core::any::Any;
+
 use crdt_core::{Delta, DotStore, EditOptions, Report, Reporting, Writer};
 
 use super::delta::fits;
@@ -20,6 +22,8 @@ pub(crate) enum Effect<'r> {
         /// What to report.
         reporting: Option<Reporting>,
         report: &'r mut Report,
+        /// An `Option` that gets the edit's [`Rollback`](crdt_core::Rollback), whose type only the editor knows.
+        rollback: Option<&'r mut dyn Any>,
     },
     /// The edit is rolled back, and only its delta remains.
     RollBack { bytes_max: usize },
@@ -68,10 +72,11 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     let check = |delta: &Delta<S>| if fits(delta, bytes_max) { Ok(()) } else { Err(Abort(Some(EditError::TooLarge))) };
 
     let edited = match effect {
-        Effect::Apply { has_entries, has_removed, reporting, report, .. } => {
+        Effect::Apply { has_entries, has_removed, reporting, report, rollback, .. } => {
             // Twice its weight bounds an entry's bytes, so only heavier entries than this need `check`.
             let options = EditOptions { reporting, has_entries, has_removed, unchecked_max: bytes_max / 2 };
-            state.try_edit_with(writer, options, &mut edit, &check).map(|(delta, made)| {
+            let rollback = rollback.and_then(|rollback| rollback.downcast_mut());
+            state.try_edit_with_rollback(writer, options, &mut edit, &check, rollback).map(|(delta, made)| {
                 *report = made;
                 delta
             })

@@ -76,6 +76,7 @@ mod repair;
 mod sequenced;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(super) mod sleep;
+pub(super) mod tentative;
 mod timers;
 #[cfg(feature = "drive")]
 mod touched;

@@ -27,6 +27,8 @@ const FRESH_ID_EVERY: Duration = Duration::from_mins(1);
 
 pub(super) struct Identity {
     writer: Writer,
+    /// The number of the writer's latest dots that belong to tentative edits. The journal does not know those yet.
+    tentative: u64,
     /// Who wrote here before, until a peer has shown how far.
     former: Option<FormerId>,
     back: Return,
@@ -53,6 +55,7 @@ impl Identity {
         let past = loaded.meta.as_ref().map(|meta| Past::open(meta, &loaded.received, writer.id()));
         let mut identity = Self {
             writer,
+            tentative: 0,
             former,
             back: Return::default(),
             past: past.unwrap_or_default(),
@@ -83,6 +86,20 @@ impl Identity {
     /// Returns the writer for an edit, which takes the next dots.
     pub(super) fn writer_mut(&mut self) -> &mut Writer {
         &mut self.writer
+    }
+
+    pub(super) fn has_tentative(&self) -> bool {
+        self.tentative > 0
+    }
+
+    /// Notes that a tentative edit has taken so many dots.
+    pub(super) fn begin_tentative(&mut self, dots: u64) {
+        self.tentative += dots;
+    }
+
+    /// Notes that such an edit is kept or rolled back.
+    pub(super) fn end_tentative(&mut self, dots: u64) {
+        self.tentative -= dots;
     }
 
     pub(super) fn former(&self) -> Option<&FormerId> {

@@ -67,14 +67,16 @@ test("a store never has a value replaced without its successor", async () => {
   await again.dispose();
 });
 
-test("what the function of a session's edit wrote before it threw is in the token", async () => {
+test("a session's edit that throws writes nothing, and what it could read is in the token", async () => {
   const [here, there] = [make(), make()];
+  here.root.tags.add("sold out");
   const session = here.session();
   const order = () => {
     here.root.tags.add("order");
     throw new Error("sold out");
   };
   await assert.rejects(session.edit(order, { within: 1_000 }), /sold out/);
+  assert.deepEqual(here.root.tags.snapshot(), ["sold out"]);
   await assert.rejects(there.session(await session.token()).read("eventual", { within: 20 }, () => {}), { code: "NOT_YET" });
 });
 

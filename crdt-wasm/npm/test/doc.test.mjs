@@ -186,7 +186,7 @@ test("changes of a merge say the same at the other replica, and conflicts with i
   assert.deepEqual(heard[1].changes.find(({ kind }) => kind === "map"), { path: ["cart"], kind: "map", added: [], removed: ["k"] });
 });
 
-test("an edit that throws keeps and tells what it did before", () => {
+test("an edit that throws leaves and tells nothing", () => {
   const doc = make();
   let told = 0;
   doc.subscribe(() => told++);
@@ -194,16 +194,16 @@ test("an edit that throws keeps and tells what it did before", () => {
     doc.root.stock.increment();
     throw new Error("mine");
   }), { message: "mine" });
-  assert.equal(doc.root.stock.value, 1);
-  assert.equal(told, 1);
+  assert.equal(doc.root.stock.value, 0);
+  assert.equal(told, 0);
   doc.root.stock.increment();
-  assert.equal(told, 2, "edits go on as before");
+  assert.equal(told, 1, "edits go on as before");
 });
 
 test("an edit is over when its function returns", () => {
   const doc = make();
   assert.throws(() => doc.edit(async () => doc.root.stock.increment()), { code: "ASYNC_EDIT" });
-  assert.equal(doc.root.stock.value, 1);
+  assert.equal(doc.root.stock.value, 0);
   assert.throws(() => doc.edit(() => doc.encode()), { code: "ASYNC_EDIT" });
   const { value } = doc.edit(() => "answer");
   assert.equal(value, "answer");

@@ -9,7 +9,7 @@
 use crdt_sync::crdt_core::Step;
 use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
 
-use super::{Batch, Removes, Turn, forget_indexes};
+use super::{Altered, Batch, Mark, Removes, Turn, forget_indexes};
 use crate::fill::Fill;
 
 /// The fills of a batch. Its indexes are made only when a later edit asks.
@@ -31,6 +31,48 @@ pub(super) struct Fills {
 }
 
 impl Fills {
+    /// Returns the number of fills, also of those that were expanded.
+    pub(super) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Takes back the expansion of a fill, whose changes the caller drops.
+    pub(super) fn put_back(&mut self, number: usize, turn: Turn, fill: Fill, seed: u64) {
+        self.all[number] = Some((turn, fill));
+        if number < self.indexed {
+            self.index(number, seed);
+        }
+    }
+
+    /// Drops the fills since a mark, none of which may be expanded.
+    pub(super) fn truncate(&mut self, mark: &Mark, seed: u64) {
+        for number in mark.fills..self.indexed {
+            let Some((_, fill)) = self.all[number].as_ref().filter(|(_, fill)| !fill.is_in_json()) else { continue };
+            fill.visit_new_places(&mut |made| {
+                let hash = hash_of(seed, made);
+                if self.makers.get(&hash) == Some(&number) {
+                    self.makers.remove(&hash);
+                }
+            });
+        }
+
+        self.all.truncate(mark.fills);
+        self.indexed = self.indexed.min(mark.fills);
+        self.announced = self.announced.min(mark.fills);
+
+        // A key that stays among the reported ones only makes a later fill expand.
+        self.scanned_places = self.scanned_places.min(mark.places);
+        self.scanned_written = self.scanned_written.min(mark.written);
+    }
+
+    /// Notes a fill as the maker of its items or keys, unless it was expanded.
+    fn index(&mut self, number: usize, seed: u64) {
+        // Fills in JSON need no expanding. JavaScript finds the changes there by comparing the field with a copy.
+        if let Some((_, fill)) = self.all[number].as_ref().filter(|(_, fill)| !fill.is_in_json()) {
+            fill.visit_new_places(&mut |made| _ = self.makers.insert(hash_of(seed, made), number));
+        }
+    }
+
     /// Returns whether any fill that is not expanded has written JSON.
     pub(super) fn have_json(&self) -> bool {
         self.all.iter().flatten().any(|(_, fill)| fill.has_json())
@@ -51,10 +93,7 @@ impl Fills {
     /// first indexes the fills that are new since the last call.
     fn maker_of(&mut self, path: &[Step], seed: u64) -> Option<usize> {
         for number in core::mem::replace(&mut self.indexed, self.all.len())..self.all.len() {
-            // Fills in JSON need no expanding. JavaScript finds the changes there by comparing the field with a copy.
-            if let Some((_, fill)) = self.all[number].as_ref().filter(|(_, fill)| !fill.is_in_json()) {
-                fill.visit_new_places(&mut |made| _ = self.makers.insert(hash_of(seed, made), number));
-            }
+            self.index(number, seed);
         }
 
         // Try each prefix that ends at an item or a key.
@@ -125,6 +164,9 @@ impl Batch {
         let places_before = self.places.len();
         let unannounced_before = self.unannounced_places.len();
         self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
+        if let Some(altered) = &mut self.altered {
+            altered.push(Altered::Fill { number, turn, fill: Box::new(fill) });
+        }
 
         // `news` has handed this fill to JavaScript already, so its changes must not be announced again. JavaScript may
         // have cached its content, so later changes inside it must not be left out as outlined.

@@ -2,7 +2,7 @@
 
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use super::access::{at, with, with_draft};
+use super::access::{at, with, with_draft, with_overwrites};
 use super::answer::{bytes, done, number};
 use super::count;
 use crate::replica::Doc;
@@ -27,6 +27,26 @@ pub fn commit(doc: u32, flags: u32) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn end(doc: u32) -> f64 {
     number(with(doc, |doc| Ok(doc.end() as f64)))
+}
+
+/// Opens a [savepoint](crate::savepoint) in a batch or a draft. Answers its depth.
+#[wasm_bindgen]
+pub fn savepoint(doc: u32) -> f64 {
+    number(with_draft(doc, |doc| Ok(doc.savepoint() as f64)))
+}
+
+/// Ends a savepoint, and keeps the edits since.
+#[wasm_bindgen]
+pub fn release(doc: u32, depth: u32) -> f64 {
+    done(with_overwrites(doc, |doc| Ok(doc.release(depth as usize))))
+}
+
+/// Ends a savepoint, and takes back the edits since. Answers the writer's last counter before and after that.
+#[wasm_bindgen]
+pub fn roll_back(doc: u32, depth: u32) -> Vec<u8> {
+    bytes(|out| {
+        with_overwrites(doc, |doc| Ok(doc.roll_back(depth as usize)?.into_iter().for_each(|last| out.count(last))))
+    })
 }
 
 /// Closes the open record.

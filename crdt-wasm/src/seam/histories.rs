@@ -31,6 +31,12 @@ pub fn history_can(doc: u32, history: u32) -> f64 {
     number(with_draft(doc, |doc| doc.history_can(history)).map(f64::from))
 }
 
+/// Counts the steps that edits have begun in a history.
+#[wasm_bindgen]
+pub fn history_steps(doc: u32, history: u32) -> f64 {
+    number(with_draft(doc, |doc| Ok(doc.histories.get(history).ok_or(Code::Disposed)?.steps_begun() as f64)))
+}
+
 /// Undoes or redoes a step.
 #[wasm_bindgen]
 pub fn undo(doc: u32, history: u32, redo: u32) -> Vec<u8> {

@@ -79,5 +79,11 @@ pub fn gossip(doc: u32, link: u32, bytes: &[u8]) -> f64 {
 /// last call.
 #[wasm_bindgen]
 pub fn poll(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
-    bytes(|out| at(doc, (steady, wall), |doc| Ok(doc.poll(out))))
+    bytes(|out| {
+        at(doc, (steady, wall), |doc| {
+            // A full stack may have kept the caller from ending a savepoint.
+            doc.release(0);
+            Ok(doc.poll(out))
+        })
+    })
 }

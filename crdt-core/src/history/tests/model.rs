@@ -60,6 +60,24 @@ impl Model {
         Some(step)
     }
 
+    fn edit(&mut self, write: Option<(Fact, usize)>, removed: Writes) -> Option<Step> {
+        let Some(new @ (Fact::Tag(_), _)) = write.filter(|_| !removed.is_empty()) else {
+            return self.make(0, write.into_iter().collect(), removed).inspect(|_| self.stacks[1].clear());
+        };
+
+        // A tag that is there already makes no step. If it had one write, the new one stands for that.
+        if let [old] = Vec::from_iter(&removed)[..] {
+            for writes in self.stacks.iter_mut().flatten().flat_map(|step| [&mut step.added, &mut step.left]) {
+                if writes.remove(old) {
+                    writes.insert(new);
+                }
+            }
+        }
+        let step = Step { added: Writes::from([new]), removed, left: Writes::new() };
+        self.hear(&step);
+        Some(step)
+    }
+
     fn invert(&mut self, stack: usize, turn: usize) -> Option<Step> {
         let step = self.stacks[stack].pop()?;
         let live = self.live();
@@ -152,8 +170,7 @@ fn several_writers_read_what_the_specification_says() {
                 };
                 let removed =
                     model.live().into_iter().filter(|old| fact.replaces(old.0) || !writes && is_meant(old.0)).collect();
-                let step = model.make(0, writes.then_some((fact, turn * 1_000)).into_iter().collect(), removed);
-                (delta, step.inspect(|_| model.stacks[1].clear()))
+                (delta, model.edit(writes.then_some((fact, turn * 1_000)), removed))
             };
 
             sent.push((delta, step.unwrap_or_default()));

@@ -436,3 +436,40 @@ fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_wr
         assert_eq!(values, [0, 7], "after undoing {new:?}");
     }
 }
+
+#[test]
+fn a_write_of_the_present_value_is_no_step_and_the_others_keep_their_effect() {
+    let [mut a] = people();
+    let mut time = 0;
+    let mut write = |a: &mut Person, value: u64| {
+        time += 1;
+        a.edit(|all| {
+            all.last().write(Timestamp::new(time, 0), value);
+            all.on().enable();
+        });
+    };
+
+    for value in [1, 1, 2, 2, 2] {
+        write(&mut a, value);
+    }
+    assert_eq!((a.history.steps_begun(), a.history.undo_len()), (2, 2));
+    assert_eq!(a.undo().last().get(), Some(&1));
+
+    write(&mut a, 1);
+    assert_eq!((a.history.undo_len(), a.history.redo_len()), (1, 1));
+    assert_eq!(a.redo().last().get(), Some(&2));
+    a.undo();
+    assert_eq!(a.undo().last().get(), None);
+    assert!(!a.state.on().is_set());
+}
+
+/// Two moves to the end of a list wrote equal entries, so the second one passed for a write of the present value.
+#[test]
+fn each_move_to_the_end_is_a_step() {
+    let [mut a, _] = with_cards("a b");
+    a.edit(|all| all.board().at(0).move_to(0, 1));
+    a.edit(|all| all.board().at(0).push().push("c"));
+    a.edit(|all| all.board().at(0).move_to(1, 2));
+    assert_eq!(cards(&a.state), "b c a");
+    assert_eq!(cards(a.undo()), "b a c");
+}

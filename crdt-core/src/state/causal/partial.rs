@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::Causal;
 use super::report::{Report, Reporter, Reporting};
 use crate::state::edit::{Observer, Transaction};
-use crate::{Delta, DotStore, EditError, Writer};
+use crate::{Delta, DotStore, EditError, Rollback, Writer};
 
 /// What [`Causal::try_edit_with`] makes beside the edit.
 #[doc(hidden)]
@@ -34,6 +34,22 @@ impl<S: DotStore> Causal<S> {
         f: &mut dyn FnMut(&mut S::Cursor<'_>) -> Result<(), E>,
         allow: &dyn Fn(&Delta<S>) -> Result<(), E>,
     ) -> Result<(Delta<S>, Report), E> {
+        self.try_edit_with_rollback(writer, options, f, allow, None)
+    }
+
+    /// Like [`try_edit_with`](Self::try_edit_with). An edit that succeeds fills `rollback`, if that is given.
+    ///
+    /// # Errors
+    /// As [`try_edit_if`](Self::try_edit_if).
+    #[doc(hidden)]
+    pub fn try_edit_with_rollback<E: From<EditError>>(
+        &mut self,
+        writer: &mut Writer,
+        options: EditOptions,
+        f: &mut dyn FnMut(&mut S::Cursor<'_>) -> Result<(), E>,
+        allow: &dyn Fn(&Delta<S>) -> Result<(), E>,
+        rollback: Option<&mut Option<Rollback<S>>>,
+    ) -> Result<(Delta<S>, Report), E> {
         let mut reporter = options.reporting.map(|wanted| Reporter::for_edit(self, wanted));
         let mut delta = Delta::with_seed(self.hash_seed());
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
@@ -47,7 +63,10 @@ impl<S: DotStore> Causal<S> {
             allow(&transaction.entries())?;
         }
         let removed = if options.has_removed { transaction.encode_removed() } else { Vec::new() };
-        transaction.commit();
+        match rollback {
+            Some(rollback) => *rollback = Some(transaction.commit_with_rollback()),
+            None => transaction.commit(),
+        }
 
         let report = match reporter {
             Some(reporter) => Report { removed, retired: delta.retired().clone(), ..reporter.finish(self) },

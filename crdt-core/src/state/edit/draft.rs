@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use super::{Observer, Transaction};
 use crate::state::causal::report::{Report, Reporter, Reporting};
 use crate::state::entries::Entries;
-use crate::{Causal, Delta, DotStore, EditError, Writer};
+use crate::state::indexed::runs_among;
+use crate::{Causal, Delta, Dot, DotSet, DotStore, EditError, Writer};
 
 /// An edit that is tried out in several steps. It ends with its delta, and with the state as it was before.
 ///
@@ -108,6 +109,37 @@ impl<S: DotStore> Draft<S> {
         self.taken = taken.unwrap_or_else(Entries::new);
         self.refused = refused;
         refused.map_or(Ok((answer, progress(self) != before)), Err)
+    }
+
+    /// Returns the delta of the steps so far. A copy of it lets the draft [return](Self::return_to) to this point.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn delta(&self) -> &Delta<S> {
+        &self.delta
+    }
+
+    /// Undoes the steps since the draft had this [`delta`](Self::delta), and forgets their refusal.
+    #[doc(hidden)]
+    pub fn return_to(&mut self, delta: Delta<S>) {
+        // A transaction rolls back only as a whole, so the earlier steps are made again.
+        drop(self.resume());
+        self.refused = None;
+
+        let held = &mut self.state.held;
+        let seed = held.live.seed();
+        match &delta.entries {
+            Entries::Few(entries) => entries.iter().for_each(|(dot, entry)| held.put_in(*dot, entry.clone())),
+            Entries::Many(entries) => held.copy_unseen(entries, &DotSet::new()),
+        }
+        held.live.among(&delta.retired, |dots, place| self.taken.copy(dots, &held.store, place, seed));
+        for dots in runs_among(held, &delta.retired) {
+            held.take_out_run(dots);
+        }
+
+        if let Some(last) = Dot::new(self.writer.id(), delta.own.last(self.writer.id())) {
+            self.writer.issue_up_to(last);
+        }
+        self.delta = delta;
     }
 
     /// Undoes all steps. Returns the state, and the delta that makes them again.

@@ -26,6 +26,14 @@ pub struct Overwrite {
     pub after: Write,
 }
 
+impl Overwrite {
+    /// Returns whether it has written another value than the register had.
+    #[must_use]
+    pub fn changes_value(&self) -> bool {
+        self.before.1 != self.after.1
+    }
+}
+
 impl<S: DotStore> Indexed<S> {
     /// Replaces the register write of the live dot `old` by `write` under the dot `new`, in the store and in the index.
     /// `swap` does it in the store, whose type only the caller knows. Returns the old write.

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore};
 
-use super::edit::EditSize;
 use crate::model::with_editor;
 use crate::replica::Replica;
 use crate::types::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
@@ -68,37 +67,6 @@ impl<S: DotStore> Replica<S> {
     ) -> Result<Result<Changed<R>, E>, EditError> {
         let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.apply_edit_with_changes(editor, now))?;
         Ok(edited.map(|(answer, (changes, ticket))| (answer, changes, ticket)))
-    }
-
-    /// Like [`try_edit`](Self::try_edit), with the report that is asked for.
-    ///
-    /// # Errors
-    /// As [`try_edit`](Self::try_edit).
-    #[doc(hidden)]
-    pub fn try_edit_reporting<R, E>(
-        &mut self,
-        now: Now,
-        wanted: Option<crdt_core::Reporting>,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
-    ) -> Result<Result<(R, crdt_core::Report), E>, EditError> {
-        let size = EditSize::Unknown;
-        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, wanted, size, now))?;
-        Ok(edited.map(|(answer, (report, _))| (answer, report)))
-    }
-
-    /// Like [`try_edit`](Self::try_edit), for an edit that will not fit a record. It builds no delta, and peers get it by a repair.
-    ///
-    /// # Errors
-    /// As [`try_edit`](Self::try_edit).
-    #[doc(hidden)]
-    pub fn try_edit_large<R, E>(
-        &mut self,
-        now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
-    ) -> Result<Result<R, E>, EditError> {
-        let size = EditSize::TooLargeForRecord;
-        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, None, size, now))?;
-        Ok(edited.map(|(answer, _)| answer))
     }
 
     /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.

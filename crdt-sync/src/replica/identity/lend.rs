@@ -88,7 +88,7 @@ impl Identity {
     /// as they follow those. It is always true for an id that is not borrowed.
     pub(crate) fn has_own_past(&self, config: &Config, received: &DotSet) -> bool {
         let me = self.writer.id();
-        let last = self.writer.last();
+        let last = self.writer.last() - self.tentative;
 
         // Only a tab borrows. A server's `lent` holds the ids that it has lent to others.
         config.role == Role::Replica || !self.lent.contains_key(&me) || is_within(me, last, received)

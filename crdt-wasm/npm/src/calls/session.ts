@@ -113,7 +113,7 @@ export class Session {
         try {
           return this.change(f, options);
         } finally {
-          // If the function throws, what it has written stays. So the token has to name it.
+          // A function that throws writes nothing, but the client may have learnt something from what it has read.
           seen = this.asks.seen(before, made);
         }
       });

@@ -152,6 +152,7 @@ export class Conflicts {
     if (!isBytes(conflict?.edit) || !Array.isArray(conflict.path)) throw new CrdtError("BAD_VALUE", "expected a conflict, as onConflict gives it");
     core.notInEdit(again ? "writeAgain" : "dismiss");
     const below = (at: Base<unknown>, name: string) => (at.type.item || Object.hasOwn(at.type.fields ?? {}, name) ? at.child(name) : at);
+    if (again) for (const history of core.histories) history.endStep();
     core.step(() => {
       if (conflict.edit.length === 0 && !again) return;
       core.admit((conflict.path as string[]).reduce(below, core.root));

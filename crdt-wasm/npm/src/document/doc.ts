@@ -120,14 +120,15 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * The store and other replicas get the edit whole or not at all, whatever its size. It does not keep others from editing
    * concurrently: use {@link commit} for that.
    *
-   * If the function throws, the edits before that stay, listeners are called, and the error is passed on.
+   * If the function throws, all its edits are taken back, and the error is passed on. No listener, undo history, store or peer hears of
+   * them. If an outer `edit` catches the error, its own edits stay.
    *
    * @throws `ASYNC_EDIT` if the function returns a promise: what comes after its first `await` would not be part of the edit.
    */
   edit<R>(f: () => R, options: { origin?: unknown } = {}): Receipt<R> {
     const { inside } = this;
     const before = inside.identity.made;
-    const value = notAsync(inside.core.step(f, options.origin), "edit");
+    const value = inside.core.stepOrRollBack(() => notAsync(f(), "edit"), options.origin);
     const { made } = inside.identity;
     let stored: Promise<void> | undefined;
     const replica = made > before ? inside.machine.replica : "";
@@ -157,8 +158,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * history.undo();
    * ```
    */
-  undo(options: UndoOptions = {}): UndoHistory {
-    return new UndoHistory(this.inside.core, options);
+  undo<D = unknown>(options: UndoOptions<D> = {}): UndoHistory {
+    return new UndoHistory(this.inside.core, options as UndoOptions);
   }
 
   /**

@@ -290,10 +290,13 @@ export class Links {
     wire.link.wires.delete(wire);
     attempt(() => wire.close(refusal !== undefined));
     const { machine } = this;
-    machine.quietly(() => {
+    const close = () => {
       seam.link_close(machine.doc, number, steady(), Date.now());
       machine.wake();
-    });
+    };
+    // The end of the last link sets a checkpoint, which must not have edits that may be rolled back.
+    if (machine.isHeld) soon(() => machine.quietly(close));
+    else machine.quietly(close);
     // After the port is closed, as its hub then says that it is offline. A listener may have closed the link over that.
     if (refusal && this.#links.has(wire.link)) wire.link.medium("refused", refusal);
     else wire.link.update();

@@ -11,7 +11,7 @@ import { Asks } from "../calls/asks.js";
 import { Commits } from "../calls/commits.js";
 import { msOf, type VoterOptions } from "../calls/level.js";
 import type { Base } from "../fields/base.js";
-import { type Committed, Core } from "../fields/core.js";
+import { type Committed, Core, isRolledBack } from "../fields/core.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import { WasmDoc, type Outputs } from "../ffi/doc.js";
 import { readMove } from "../ffi/moves.js";
@@ -109,7 +109,13 @@ export class DocRuntime implements Outputs {
 
     const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
     this.conflicts = new Conflicts(core);
-    core.onFormConflict = (conflict) => soon(() => core.closed || this.conflicts.listeners.emit(conflict));
+    core.onFormConflict = (conflict) => {
+      const { savepoint } = core;
+      // A save that is rolled back overrules nobody. What the form could not write is lost either way.
+      soon(
+        () => core.closed || (!conflict.local && isRolledBack(savepoint)) || this.conflicts.listeners.emit(conflict),
+      );
+    };
     this.calls = { acks, asks, commits: new Commits(asks) };
 
     if (kept) [core.stores, core.inherits] = [true, kept.inherits ?? false];

@@ -74,6 +74,8 @@ const dropped = typeof FinalizationRegistry === "undefined" ? undefined : new Fi
 export class WasmDoc {
   /** Makes the edits that were put off, before anything else looks at the document. It has to remove itself. */
   beforeCall: ((doc: number) => void) | undefined;
+  /** Set while edits may still be rolled back. A poll would store or send them, so it waits. */
+  isHeld = false;
   #outputs: Outputs | undefined;
   readonly #alarm: Alarm;
   /** When the last poll asked to be woken; -1 for never. */
@@ -225,6 +227,7 @@ export class WasmDoc {
 
   /** Hands on all that there is to say, and sets the timer. What is put in meanwhile is taken up at the end. */
   poll(): void {
+    if (this.isHeld) return this.wake();
     if (this.#untold) return this.#tell();
     this.#again = true;
     this.#rounds++;

@@ -115,6 +115,7 @@ export class Versions<S extends Schema> {
    */
   async restore(version: number | Uint8Array, { origin, force }: { origin?: unknown; force?: boolean } = {}): Promise<{ readonly skipped: readonly Path[] }> {
     const [state, { core }] = [await this.#stateOf(version, !force), this.#doc.inside];
+    for (const history of core.histories) history.endStep();
     const inOneStep = async (restore: () => Path[]) =>
       core.step(() => {
         const skipped = restore();

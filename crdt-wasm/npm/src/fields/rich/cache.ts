@@ -63,6 +63,8 @@ export class Cache {
   #strays = new Map<string, Line>();
   #lastStray = 0;
   #revision: Uint8Array = new Uint8Array(8);
+  /** After a rollback, other text may get the same ids and revisions. */
+  #rollbacks = 0;
   #root: IndexedFlow | undefined;
 
   constructor(stored: Stored) {
@@ -73,10 +75,12 @@ export class Cache {
   /** The main text as it is now. Tables whose embed is gone follow it. */
   now(): IndexedFlow {
     // Listeners run first. They may come here, too.
-    this.#stored.field.core.machine.catchUp();
+    const { core } = this.#stored.field;
+    core.machine.catchUp();
     const from = this.#stored.ask(RichQuestion.Changes, "", 0, 0, this.#revision);
     const revision = from.raw(8);
-    const isKnown = from.byte() > 0 && this.#root !== undefined;
+    const isKnown = from.byte() > 0 && this.#root !== undefined && this.#rollbacks === core.rollbacks;
+    this.#rollbacks = core.rollbacks;
     if (isKnown && from.done) return this.#root!;
 
     const changes = new Map<string, Range[]>(isKnown ? [] : Array.from(this.#flows.keys(), (id) => [id, [[0, END]]]));
