@@ -17,7 +17,8 @@ import { DirectEdits } from "./direct.js";
 import type { Extended } from "./ids.js";
 import { Y_SYNC } from "./places.js";
 import { Renderer } from "./render.js";
-import { type RichOptions, Session } from "./session.js";
+import { anchorSelection, resolveSelection } from "./selection.js";
+import { type RichOptions, type SavedSelection, Session } from "./session.js";
 import { changedRange, same, stepsTo, type Twins } from "./steps.js";
 
 /** Marks a transaction that the user did not make. If it changes the document, this is the moment that it shows. */
@@ -32,14 +33,20 @@ const OFFERS_MAX = 8;
 /** The transaction that led to each document. A view is only told of the document. */
 export type Causes = WeakMap<Node, Transaction>;
 
+/** The selection from which each edit has started. */
+export const selectionsBefore = new WeakMap<Transaction, Selection>();
+
 export class Binding {
   readonly session: Session;
   readonly #view: EditorView;
+  readonly #field: RichTextField;
   readonly #causes: Causes;
   readonly #composition: Composition;
   /** The last document that the session was told of. */
   #known: Node;
   #isUndoing = false;
+  /** The first transaction of the edit that is being written. */
+  #shared: Transaction | undefined;
   /** While the binding dispatches: until the view has that transaction, and until all plugins have answered it. */
   #isDispatching = false;
   #isShowing = false;
@@ -49,7 +56,11 @@ export class Binding {
 
   constructor(view: EditorView, field: RichTextField, options: RichOptions, causes: Causes) {
     [this.#view, this.#causes, this.#known] = [view, causes, view.state.doc];
-    this.session = new Session(field, options, (now) => this.#show(now));
+    this.#field = field;
+    this.session = new Session(field, options, (now) => this.#show(now), {
+      save: () => this.#saveSelection(),
+      restore: (saved) => this.#restoreSelection(saved),
+    });
     this.#composition = new Composition(view.dom as Target, () => this.session.wake());
     this.session.isAstray = !same(this.rendered, this.#known) && !this.#isBlank(this.#known);
     this.session.wakeSoon();
@@ -90,7 +101,9 @@ export class Binding {
       this.#leaveDirect(edits[0]!.before);
       return new Comparison(state.tr.mapping, edits, now === session.base ? now : undefined).draft(this.rendered, state.doc, this.#twins);
     };
+    this.#shared = edits[0];
     session.share(draft, dialectOf(state.schema), isRecorded, (field, origin) => this.#directFrom(edits[0]!.before)?.write(edits, state, field, origin));
+    this.#shared = undefined;
     // A plugin may put back at once what the view has dropped. That is no new start.
     if (this.#isShowing && !session.isAstray) this.#offers[0] = session.base;
     if (!this.#isShowing && isRecorded) this.#offers = [];
@@ -118,7 +131,7 @@ export class Binding {
     return !isReadOnly(this.#view) && this.session.history[way === "undo" ? "canUndo" : "canRedo"];
   }
 
-  /** Undoes or redoes, and puts the caret where that changed the text. */
+  /** Undoes or redoes. The caret goes where that has changed the text, unless the history restores a selection. */
   travel(way: "undo" | "redo"): void {
     if (isReadOnly(this.#view)) return;
     this.#composition.end();
@@ -133,6 +146,23 @@ export class Binding {
   close(): void {
     this.#composition.close();
     this.session.close();
+  }
+
+  /** Whether positions in the known document are those of the text. They are not while changes of others wait. */
+  get #isPresent(): boolean {
+    return !this.session.isAstray && this.session.base === this.#field.cache.now();
+  }
+
+  #saveSelection(): SavedSelection | undefined {
+    const selection = this.#shared ? selectionsBefore.get(this.#shared) : this.#view.state.selection;
+    return selection && this.#isPresent ? anchorSelection(this.#field, this.rendered, selection) : undefined;
+  }
+
+  #restoreSelection(saved: SavedSelection): void {
+    const { state, isDestroyed } = this.#view;
+    if (isDestroyed || state.doc !== this.#known || !this.#isPresent) return;
+    const selection = resolveSelection(this.#field, this.rendered, state.doc, saved);
+    if (selection && !selection.eq(state.selection)) this.#view.dispatch(state.tr.setSelection(selection).scrollIntoView().setMeta(REMOTE, true));
   }
 
   #show(now: Flow): void {

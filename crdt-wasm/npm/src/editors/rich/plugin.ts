@@ -3,7 +3,7 @@ import type { EditorView } from "prosemirror-view";
 import { soon } from "../../base/host.js";
 import type { RichTextField } from "../../fields/rich/field.js";
 import { isRepairInReadOnlyView } from "../prosemirror/editable.js";
-import { Binding, type Causes, REMOTE, restrain } from "./binding.js";
+import { Binding, type Causes, REMOTE, restrain, selectionsBefore } from "./binding.js";
 import { clipboardProps } from "./clipboard.js";
 import { adaptPlugins } from "./places.js";
 import { Renderer } from "./render.js";
@@ -47,8 +47,11 @@ export function richCollab(field: RichTextField, options: RichOptions = {}): Plu
         Renderer.of(schema);
         return {};
       },
-      apply(tr, identity) {
-        if (tr.doc !== tr.before) causes.set(tr.doc, tr);
+      apply(tr, identity, before) {
+        if (tr.doc !== tr.before) {
+          causes.set(tr.doc, tr);
+          selectionsBefore.set(tr, before.selection);
+        }
         return identity;
       },
     },

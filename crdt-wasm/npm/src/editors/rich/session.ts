@@ -7,7 +7,7 @@ import { CrdtError } from "../../base/errors.js";
 
 /** Options of the bindings for rich text. */
 export interface RichOptions {
-  /** What the editor's undo and redo use, from `doc.undo()`. By default, the editor has a history of its own edits. */
+  /** What the editor's undo and redo use, from `doc.undo()`. By default, the editor has a history of its own edits, which restores the selection. */
   readonly history?: UndoHistory | undefined;
 }
 
@@ -16,8 +16,33 @@ export function checkField(field: RichTextField): void {
   if (field?.type?.kind !== "richText") throw new CrdtError("SCHEMA", "this binding needs a field of the type t.richText()");
 }
 
+/** The ends of a selection as anchors in one flow. */
+export interface SavedSelection {
+  readonly flow: string;
+  readonly anchor: Uint8Array;
+  readonly head: Uint8Array;
+}
+
+/** Reads and sets the selection of an editor for its undo steps. */
+export interface SelectionAccess {
+  save(): SavedSelection | undefined;
+  restore(saved: SavedSelection): void;
+}
+
 /** The history of the editor that was closed last, with its origin. The next editor of that text goes on with it. */
 const leftBehind = new WeakMap<RichTextField, readonly [UndoHistory, origin: object]>();
+
+/** The selection of the open editor that writes with each origin. */
+const selections = new WeakMap<object, SelectionAccess>();
+
+/** Starts the history of the edits with an origin. */
+function historyOf({ core }: RichTextField, origin: object): UndoHistory {
+  return new UndoHistory(core, {
+    origins: [origin],
+    save: () => selections.get(origin)?.save(),
+    restore: (saved) => saved && selections.get(origin)?.restore(saved as SavedSelection),
+  });
+}
 
 /** Writes an edit of the present moment without a draft, if it can. @returns the next moment then. */
 type DirectWrite = (field: RichTextField, origin: unknown) => Flow | undefined;
@@ -37,7 +62,7 @@ export class Session {
   #isWakeDue = false;
 
   /** `show` has to bring the editor to a moment, and set `base` once it is there. */
-  constructor(field: RichTextField, { history }: RichOptions, show: (now: Flow) => void) {
+  constructor(field: RichTextField, { history }: RichOptions, show: (now: Flow) => void, selection?: SelectionAccess) {
     const { core } = field;
     this.#field = field;
     this.#wake = () => {
@@ -50,9 +75,11 @@ export class Session {
     const left = history ? undefined : leftBehind.get(field);
     if (left) leftBehind.delete(field);
     this.#origin = left?.[1] ?? {};
-    this.history = history ?? left?.[0] ?? new UndoHistory(core, { origins: [this.#origin] });
+    this.history = history ?? left?.[0] ?? historyOf(field, this.#origin);
     if (history) return;
+    if (selection) selections.set(this.#origin, selection);
     this.#stops.push(() => {
+      selections.delete(this.#origin);
       leftBehind.get(field)?.[0].dispose();
       leftBehind.set(field, [this.history, this.#origin]);
     });
