@@ -10,6 +10,7 @@ import { seam } from "../dist/ffi/wasm.js";
 import { SEED } from "./chance.mjs";
 import { missedFloors } from "./events/floors.mjs";
 import { play } from "./events/history.mjs";
+import { playLinked } from "./events/linked.mjs";
 import { reportOf } from "./events/report.mjs";
 import { linesOf } from "./events/transcript.mjs";
 
@@ -30,7 +31,14 @@ async function transcriptOf(seed) {
 }
 
 async function playsAsBefore(seed) {
-  const [lines, expected] = [linesOf(await transcriptOf(seed)), firstLines.get(seed)];
+  assertSameLines(seed, linesOf(await transcriptOf(seed)), firstLines.get(seed));
+}
+
+function addCounts(transcript, wanted = /./) {
+  for (const [what, count] of transcript.counts) if (wanted.test(what)) counts.set(what, (counts.get(what) ?? 0) + count);
+}
+
+function assertSameLines(seed, lines, expected) {
   for (let at = 0; at < Math.max(lines.length, expected.length); at += 1) assert.equal(`seed ${seed}, ${lines[at]}`, `seed ${seed}, ${expected[at]}`);
 }
 
@@ -40,8 +48,7 @@ before(async () => {
     const transcript = await transcriptOf(seed);
     if (transcript.faults.length > 0) faulty.push(seed);
     if (nth <= REPLAYED) firstLines.set(seed, linesOf(transcript));
-    if (nth > COUNTED) continue;
-    for (const [what, count] of transcript.counts) counts.set(what, (counts.get(what) ?? 0) + count);
+    if (nth <= COUNTED) addCounts(transcript);
   }
 });
 
@@ -80,6 +87,35 @@ test("items from rows give the events, values and bytes of items that are writte
 
   const declining = { insert_row: () => 0, open_rows: () => Uint8Array.of(0) };
   assert.deepEqual(await replay(declining, ["write_open_rows"]), { write_open_rows: 0 });
+});
+
+test("edits that throw, alone or inside others, change no event, value or undo step of a history", async () => {
+  // Snapshots that such an edit has read anew are equal to the earlier ones, but other objects.
+  const linesBesideKept = (transcript) => linesOf(transcript).filter((line) => !line.includes('values: ["kept"'));
+  let withOtherBytes = 0;
+  for (let nth = 1; nth <= SEEDS / 2; nth += 1) {
+    const seed = nth <= COUNTED / 2 ? nth : SEED + nth;
+    const expected = linesBesideKept(await transcriptOf(seed));
+    const transcript = play(seed, undefined, { fails: true });
+    assert.deepEqual(transcript.faults, [], `seed ${seed}`);
+
+    // A list or a text that was empty for a moment forgets where removed items stood, so later ones may get other positions.
+    const lines = linesBesideKept(transcript);
+    const first = expected.findIndex((line, at) => line !== lines[at]);
+    if (expected[first]?.includes(", bytes: ")) withOtherBytes += 1;
+    else assertSameLines(seed, lines, expected);
+    if (nth <= COUNTED / 2) addCounts(transcript, /^fail/);
+  }
+  assert.ok(withOtherBytes < SEEDS / 2 / 6, `${withOtherBytes} histories have other bytes`);
+});
+
+test("with stores and links, the changes add up to the data, a store has what its document had, and all edits arrive", async () => {
+  for (let nth = 1; nth <= SEEDS / 8; nth += 1) {
+    const seed = nth <= COUNTED / 8 ? nth : SEED + nth;
+    const transcript = await playLinked(seed);
+    assert.deepEqual(transcript.faults, [], `seed ${seed}`);
+    if (nth <= COUNTED / 8) addCounts(transcript, /^linked|^step restart/);
+  }
 });
 
 test("each kind of step and event occurs often enough", (context) => {

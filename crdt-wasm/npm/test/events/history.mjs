@@ -5,6 +5,7 @@ import { createDoc, t } from "crdt-wasm";
 
 import { copy } from "./data.mjs";
 import { Editor, placeAt, THROWN } from "./editor.mjs";
+import { Failures } from "./failures.mjs";
 import { Moves } from "./moves.mjs";
 import { Peer } from "./peer.mjs";
 import { Dice, isAny, isText, mapValues, typeOf } from "./shapes.mjs";
@@ -19,16 +20,11 @@ const REPORTS = ["none", "none", "at once", "late", "late", "never", "varying"];
 
 /**
  * Plays these moves of a seed, and returns the transcript. It never waits, so neither timers nor the collection of weak references
- * have a say.
+ * have a say. With `fails`, edits that throw come between the calls.
  */
-export function play(seed, moves = ALL_MOVES) {
-  const history = new History(seed);
-  const restores = [
-    replace(Date, "now", () => 1_700_000_000_000 + history.now),
-    replace(performance, "now", () => history.now),
-    replace(Math, "random", () => history.noise.below(2 ** 30) / 2 ** 30),
-    replace(crypto, "getRandomValues", (bytes) => Object.assign(bytes, bytes.map(() => history.noise.below(256)))),
-  ];
+export function play(seed, moves = ALL_MOVES, { fails = false } = {}) {
+  const history = new History(seed, fails);
+  const restores = takeClocksAndChance(history);
 
   try {
     history.play(moves);
@@ -40,6 +36,16 @@ export function play(seed, moves = ALL_MOVES) {
     history.dispose();
   }
   return history.transcript;
+}
+
+/** Gives the package the time and the random numbers of a history. Returns the functions that end that. */
+export function takeClocksAndChance(history) {
+  return [
+    replace(Date, "now", () => 1_700_000_000_000 + history.now),
+    replace(performance, "now", () => history.now),
+    replace(Math, "random", () => history.noise.below(2 ** 30) / 2 ** 30),
+    replace(crypto, "getRandomValues", (bytes) => Object.assign(bytes, bytes.map(() => history.noise.below(256)))),
+  ];
 }
 
 /** Replaces a property, and returns a function that restores it. */
@@ -67,7 +73,7 @@ function habitsOf(dice, seed) {
   };
 }
 
-class History {
+export class History {
   now = 0;
   dice = new UnusualDice();
   /** What the package draws from. */
@@ -77,14 +83,13 @@ class History {
   #peer;
   #opened = [];
   #seed;
-  #schema;
 
-  constructor(seed) {
+  constructor(seed, fails) {
     const dice = this.dice.reset(seed);
     this.#seed = seed;
     this.habits = habitsOf(dice, seed);
     this.shape = dice.root();
-    this.#schema = mapValues(this.shape.fields, (shape) => typeOf(t, shape));
+    this.schema = mapValues(this.shape.fields, (shape) => typeOf(t, shape));
 
     this.transcript = new Transcript(this.shape, this.habits);
     dice.onThrow = (what) => this.transcript.count(what);
@@ -92,6 +97,9 @@ class History {
     this.editor = new Editor(dice, this.transcript, this.habits);
     this.editor.onFill = (place) => this.#onFill(place);
     this.editor.onRead = () => dice.oneIn(3) && this.#peer.readLateReports("inside an edit");
+
+    const failures = fails ? new Failures(this, seed) : undefined;
+    this.transcript.onCall = (place) => this.#peer && failures?.before(this.#peer, place);
   }
 
   play(numbers) {
@@ -101,7 +109,7 @@ class History {
     if (habits.isUnwatched) transcript.count("habit unwatched");
 
     this.peers = [...(dice.oneIn(3) ? "ABC" : "AB")].map((name) => new Peer(this, name));
-    this.#start(numbers.includes(0));
+    this.start(numbers.includes(0));
 
     const moves = new Moves(this);
     for (const number of numbers.filter((nth) => nth > 0)) {
@@ -116,7 +124,7 @@ class History {
     this.dice.reset(Math.imul(this.#seed, 7_919) + Math.imul(part, 0x85ebca6b));
   }
 
-  #start(fills) {
+  start(fills) {
     const { dice, editor } = this;
     const [first, ...others] = this.peers;
     const preparesFirst = !dice.oneIn(3);
@@ -188,7 +196,7 @@ class History {
   open(initial) {
     // The id of a document does not depend on how much the package has drawn before.
     this.noise.reset(Math.imul(this.#seed, 104_729) + this.#opened.length);
-    const doc = createDoc({ schema: this.#schema, documentId: "events", initial });
+    const doc = createDoc({ schema: this.schema, documentId: "events", initial });
     this.#opened.push(doc);
     return doc;
   }
@@ -217,19 +225,23 @@ class History {
       transcript.fault(error.stack);
     }
 
+    this.#peer = undefined;
     peer.noteSubscribers();
     transcript.end();
   }
 
-  /** Runs a function in one edit, which now and then throws at its end. */
+  /** Runs a function in one edit, which now and then catches the error of an empty one. `failures.mjs` has those that write. */
   inEdit(peer, run) {
     const { dice } = this;
     const origin = dice.of([undefined, undefined, "typed", "typed", "other"]);
     const throws = dice.oneIn(15);
     const readsDots = dice.oneIn(2);
+    const fail = () => {
+      throw THROWN;
+    };
     const body = () => {
       run();
-      if (throws) throw THROWN;
+      if (throws) this.transcript.call(peer.root, "edit", [], () => peer.doc.edit(fail));
     };
 
     this.transcript.call(peer.root, "edit", [{ origin }], () => {

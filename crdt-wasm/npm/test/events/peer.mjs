@@ -36,10 +36,10 @@ export class Peer {
   /** The calls of subscribers in this step. */
   #heard = [];
 
-  constructor(history, name) {
+  constructor(history, name, doc = history.open()) {
     this.#history = history;
     this.name = name;
-    this.doc = history.open();
+    this.doc = doc;
     this.root = { field: this.doc, parts: this.doc.root, shape: history.shape };
     if (history.habits.readsEvery !== 1) this.#mirror = history.open();
   }

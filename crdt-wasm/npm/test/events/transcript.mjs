@@ -57,6 +57,8 @@ export class Transcript {
   counts = new Map();
   /** What should never happen: errors without a code, crashes, and documents that disagree. */
   faults = [];
+  /** Called with the place of each call, before that is made. */
+  onCall = () => {};
   /** The fields that the calls of this step have returned. */
   #created = [];
   #depth = 0;
@@ -90,6 +92,7 @@ export class Transcript {
 
   /** Makes a call, and notes its result or its error. Returns the result. */
   call({ field, shape }, method, args, run = () => field[method](...args)) {
+    this.onCall({ field, shape });
     const nth = this.step.calls.length;
     this.step.calls.push({ depth: this.#depth, field, method, args });
     this.count(`call ${shape.kind}.${method}`);
