@@ -93,7 +93,11 @@ impl Model {
                 }
             }
         }
-        self.make(1 - stack, copies, &step.added & &live).or_else(|| self.invert(stack, turn))
+
+        // A letter also goes if somebody else has removed it and brought it back.
+        let is_its_letter = |fact| matches!(fact, Fact::Letter(..)) && step.added.iter().any(|added| added.0 == fact);
+        let removed = live.into_iter().filter(|write| step.added.contains(write) || is_its_letter(write.0)).collect();
+        self.make(1 - stack, copies, removed).or_else(|| self.invert(stack, turn))
     }
 
     fn read(&self) -> Read {

@@ -78,6 +78,15 @@ impl Origins {
     }
 }
 
+/// Returns whether a write has the value and the timestamp of one of `dots`. No replica can tell that from a copy, and the
+/// random edits have only three timestamps.
+pub(super) fn is_twin_of_any(dot: Dot, dots: &DotSet, deltas: &[Delta<All>]) -> bool {
+    let entries = || deltas.iter().flat_map(Delta::entries);
+    let Some((_, entry)) = entries().find(|(other, _)| *other == dot) else { return false };
+    matches!(kind_of(&entry), Some(Kind::LwwRegister | Kind::LwwMap))
+        && entries().any(|(other, twin)| dots.contains(other) && twin == entry)
+}
+
 /// Returns the kind of the innermost store around an entry.
 fn kind_of(entry: &<All as DotStore>::Entry) -> Option<Kind> {
     let mut kinds = Vec::new();

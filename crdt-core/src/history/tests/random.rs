@@ -5,7 +5,7 @@ use std::{format, vec};
 
 use crdt_test_cases::few_or_full;
 
-use super::origins::Origins;
+use super::origins::{Origins, is_twin_of_any};
 use super::{All, Cursor, Person, people};
 use crate::types::sequence::tests::Chance;
 use crate::{Causal, Delta, Edit, List, Merge, Removable, Text, Timestamp};
@@ -83,7 +83,8 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
         let delta = if chance.below(3) == 0 {
             let (delta, undone) = origins.invert(person, chance.below(3) == 0);
             for dot in delta.retired().iter().filter(|dot| dot.replica() != person.writer.id()) {
-                assert!(origins.is_copy_of_any(dot, &undone), "{dot:?} is no copy of {undone:?}; seed {seed}");
+                let is_copy = origins.is_copy_of_any(dot, &undone) || is_twin_of_any(dot, &undone, &deltas);
+                assert!(is_copy, "{dot:?} is no copy of {undone:?}; seed {seed}");
             }
             delta
         } else {
