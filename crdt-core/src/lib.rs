@@ -46,7 +46,7 @@
 //!
 //! | you need | use |
 //! |---|---|
-//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`List`], [`WholeMap`], [`Tree`], [`Json`] |
+//! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`List`], [`OrMap`], [`Tree`], [`Json`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |

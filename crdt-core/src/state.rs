@@ -8,6 +8,7 @@ pub(crate) mod entries;
 pub(crate) mod equivocation;
 pub(crate) mod indexed;
 pub(crate) mod live;
+pub(crate) mod marks;
 pub(crate) mod patch;
 pub(crate) mod query;
 pub(crate) mod rows;

@@ -14,8 +14,7 @@
 //! | [`GSet`](crate::GSet) | elements that are never removed | all elements stay | no |
 //! | [`OrSet`](crate::OrSet) | elements | insert wins over remove | yes |
 //! | [`RwSet`](crate::RwSet) | elements | remove wins over insert | no |
-//! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
-//! | [`OrMap`](crate::OrMap) | the same | an edit brings back a removed key, with that edit alone | yes |
+//! | [`OrMap`](crate::OrMap) | any type with "yes" here, under keys | two new values merge; removing a key wins over editing a struct, a text or a container, and loses to any other edit | yes |
 //! | [`GMap`](crate::GMap) | any type, under keys that are never removed | each value follows its own type | no |
 //! | [`LwwMap`](crate::LwwMap) | plain values under keys | one write or removal wins, key by key | yes |
 //! | [`SlotMap`](crate::SlotMap) | an `LwwMap` with one result for each worker | all results stay, in one order | yes |

@@ -62,14 +62,16 @@ pub(crate) struct Verdict<S: DotStore> {
 impl<S: DotStore> Located<S> {
     /// Asks a store whether a reader sees this entry.
     pub(crate) fn ask(&self, store: &S, detail: Detail) -> Verdict<S> {
-        self.ask_with(store, self.query(detail))
+        self.ask_with(store, None, self.query(detail))
     }
 
     /// Asks a store whether a reader sees this entry, by the rules of conflict reports, which differ in two ways. A
     /// part of a rich text's mark that its own replica has replaced has not lost. And a place still counts as JSON if
     /// this replica has lately seen the removal of its tag, the entry that marks it as an object or an array.
-    fn ask_for_report(&self, store: &S, detail: Detail) -> Verdict<S> {
-        self.ask_with(store, Visibility { is_for_report: true, recalls_tags: true, ..self.query(detail) })
+    ///
+    /// `source` holds the entry. A key that was created there, and of which `store` has nothing, counts as removed.
+    fn ask_for_report(&self, store: &S, source: &S, detail: Detail) -> Verdict<S> {
+        self.ask_with(store, Some(source), Visibility { is_for_report: true, recalls_tags: true, ..self.query(detail) })
     }
 
     /// Makes the query about this entry with all options off. It tells the stores where on the path JSON begins, which
@@ -79,9 +81,9 @@ impl<S: DotStore> Located<S> {
     }
 
     /// Runs a query on a copy of this entry, because the stores on its path rewrite the entry as they answer.
-    fn ask_with(&self, store: &S, query: Visibility) -> Verdict<S> {
+    fn ask_with(&self, store: &S, source: Option<&S>, query: Visibility) -> Verdict<S> {
         let mut rewritten = self.entry.clone();
-        let visibility = query.ask(&mut rewritten, Some(store), None);
+        let visibility = query.ask(&mut rewritten, Some(store), source);
         Verdict { visibility, rewritten }
     }
 

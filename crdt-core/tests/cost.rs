@@ -165,7 +165,8 @@ fn l16_a_flat_set_touches_the_same_at_a_thousand_and_at_a_million() {
 fn l16_a_nested_map_touches_the_same_at_a_thousand_and_at_a_million() {
     // Counted at both levels: a hundred keys, or a thousand times as many.
     type Nested = OrMap<u64, Counted<OrSet<u64>>>;
-    let counts = [1_000, 1_000_000].map(|size| curve::<Nested>(size, |n| (n / 10, n)));
+    let counts = [1_000, 1_000_000]
+        .map(|size| curve::<Nested>(size, |n| (n / 10, crdt_core::types::map::MarkedEntry::Value(n))));
     eprintln!("{:?}", counts[1]);
     assert_flat(&counts[0], &counts[1], 12);
 }

@@ -86,6 +86,8 @@ struct Found {
     has_time: bool,
     /// Whether the register has the new value already.
     is_equal: bool,
+    /// Whether it lies under a key that has marks.
+    has_marks: bool,
     in_json: Path,
 }
 
@@ -150,7 +152,10 @@ impl Doc {
 
             // In JSON, writing `{}` or `[]` starts a new container, even over an equal value. Listeners must hear of
             // that, so it takes an ordinary edit.
-            (!is_equal || !is_empty_container(old)).then(|| Found { dot, has_time, is_equal, in_json: Path::new() })
+            if is_equal && is_empty_container(old) {
+                return None;
+            }
+            Some(Found { dot, has_time, is_equal, has_marks: register.has_marks, in_json: Path::new() })
         });
         if let Some(found) = found {
             let done = if found.is_equal { Overwritten::Unchanged } else { Overwritten::Changed };
@@ -182,7 +187,7 @@ impl Doc {
             let field = doc.reach(handle, way).filter(|field| fits(&value, field.depth + names.len()))?;
             let Node::OrMap(root) = field.node else { return None };
             let JsonScalar { dot, value: old, path, .. } = root.json_scalar(is_whole, &names, next)?;
-            Some(Found { dot, has_time: true, is_equal: *old == value, in_json: path })
+            Some(Found { dot, has_time: true, is_equal: *old == value, has_marks: field.has_marks, in_json: path })
         });
         Ok(match found {
             None => Overwritten::No,
@@ -235,6 +240,7 @@ impl Doc {
         // `before` is the own counter at which the batch has begun.
         let before = self.before.unwrap_or_else(|| self.own_last());
         self.before = Some(before);
+        self.are_marks_due |= found.has_marks;
         let stamp = self.take_stamps(found.has_time.into());
 
         // If the replaced write is an own one above that counter, this batch has made it. A summary cannot combine two

@@ -135,12 +135,15 @@ impl Doc {
         planner.writer = Some(self.replica.id());
 
         // The caller makes a new item itself, so its content is planned against an empty item of this container.
+        let is_new_key = current.shape.of == Type::Of(Kind::OrMap);
         let current = if wish == Wish::NewItem {
             current.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)?
         } else {
             current
         };
         let planned = match (wish, &base) {
+            // Under a key, the value lies by itself, and in no item.
+            (Wish::NewItem, _) if is_new_key => planner.assign(current, Some(&Snapshot::Absent), &next),
             (Wish::NewItem, _) => planner.fill(current, &next),
             (Wish::Assign, _) => planner.assign(current, base.as_ref(), &next),
             (Wish::Save, Some(base)) => {

@@ -113,9 +113,10 @@ impl<'s> Place<'s> {
                 }
             }
             Self::Map(map) => {
-                out.u32(map.len());
-                for (key, node) in map.iter() {
-                    out.u8(node.kind() as u8);
+                let keys = map.keys();
+                out.u32(keys.len());
+                for (key, kind) in keys {
+                    out.u8(kind as u8);
                     out.value(key);
                 }
             }

@@ -46,6 +46,8 @@ pub(crate) struct Reached<'s> {
     pub(crate) node: &'s Node,
     /// The number of steps from the root.
     pub(crate) depth: usize,
+    /// Whether a key on the way has marks, which a write has to renew.
+    pub(crate) has_marks: bool,
 }
 
 /// Returns the node of a kind under a key, or `None` if it may be part of a container of JSON. Such a container lies
@@ -75,6 +77,9 @@ impl Doc {
             let hop = Hop::read(&mut from).ok()?;
             let (kind, is_whole) = kind_of(hop.kind).ok()?;
             let place = reached.as_ref().map_or_else(|| Place::Record(self.data()), |above| Place::of(above.node));
+            let is_in_or_map = reached.as_ref().is_some_and(|above| above.node.kind() == Kind::OrMap);
+            let is_marked = is_in_or_map && !is_in_whole && kind.has_key_marks();
+
             // An item of a list or a tree keeps its content under the single key `()`.
             let node = match (place, hop.of) {
                 (Place::Record(record), StepType::Field) => record.stored(str::from_utf8(hop.key).ok()?, kind)?,
@@ -90,6 +95,9 @@ impl Doc {
                         // A whole map keeps each value as the item of a list under its key. `as_whole` returns the item
                         // that shows, unless the list is of another sort or the key was removed.
                         untagged(untagged(map, &key, Kind::List)?.as_whole()??, &().into(), kind)?
+                    } else if is_marked && !map.is_created(&key, kind) {
+                        // An ordinary edit creates the key, or gives it its first mark.
+                        return None;
                     } else {
                         untagged(map, &key, kind)?
                     }
@@ -97,7 +105,8 @@ impl Doc {
                 _ => return None,
             };
 
-            reached = Some(Reached { node, depth: reached.map_or(0, |above| above.depth) + 1 });
+            let has_marks = is_marked || reached.as_ref().is_some_and(|above| above.has_marks);
+            reached = Some(Reached { node, depth: reached.map_or(0, |above| above.depth) + 1, has_marks });
             is_in_whole = is_whole;
         }
         reached
@@ -110,10 +119,10 @@ impl Doc {
         let handle = self.handles.get(number).ok().filter(|_| number < crate::table::NEVER)?;
         let HandleName::Field(name) = &handle.name else { return None };
         if handle.parent == ROOT {
-            return Some(Reached { node: self.data().stored(name, handle.kind)?, depth: 1 });
+            return Some(Reached { node: self.data().stored(name, handle.kind)?, depth: 1, has_marks: false });
         }
-        let Reached { node: Node::Record(record), depth } = self.reach_lasting(handle.parent)? else { return None };
-        Some(Reached { node: record.stored(name, handle.kind)?, depth: depth + 1 })
+        let Reached { node: Node::Record(record), depth, .. } = self.reach_lasting(handle.parent)? else { return None };
+        Some(Reached { node: record.stored(name, handle.kind)?, depth: depth + 1, has_marks: false })
     }
 
     /// Makes a temporary handle for each step of a way, and returns the last.

@@ -36,14 +36,27 @@ crdt_core::fields! {
 
 /// What the page wrote, by two replicas of which each knows the other's edits.
 fn written() -> Vec<u8> {
-    let digits: Vec<u8> = include_str!("typescript/state.hex").bytes().filter(u8::is_ascii_hexdigit).collect();
+    from_hex(include_str!("typescript/state.hex"))
+}
+
+fn from_hex(text: &str) -> Vec<u8> {
+    let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
     let byte = |pair: &[u8]| u8::from_str_radix(str::from_utf8(pair).expect("digits"), 16).expect("digits");
     digits.chunks(2).map(byte).collect()
 }
 
 #[test]
 fn a_struct_reads_what_a_page_with_a_schema_of_its_shape_wrote() {
-    let shop = Causal::<Shop>::decode(&written()).expect("a struct of this shape");
+    check_shop(&written());
+}
+
+#[test]
+fn it_reads_the_same_from_a_page_that_marks_no_keys() {
+    check_shop(&from_hex(include_str!("typescript/unmarked.hex")));
+}
+
+fn check_shop(bytes: &[u8]) {
+    let shop = Causal::<Shop>::decode(bytes).expect("a struct of this shape");
     assert_eq!((shop.visits().value(), shop.stock().value(), shop.seats().value()), (4, 10, 3));
     assert!(shop.open().is_set() && shop.shut().is_set() && shop.theme().dark().is_set());
     assert_eq!(shop.title().get().map(String::as_str), Some("Stall"));
@@ -55,7 +68,7 @@ fn a_struct_reads_what_a_page_with_a_schema_of_its_shape_wrote() {
     );
     let milk = shop.cart().get("milk").expect("in the cart");
     assert_eq!((milk.quantity().value(), milk.note().values()), (3, vec![&"fresh".to_owned()]));
-    assert_eq!(shop.encode(), written(), "and writes it in the same bytes");
+    assert_eq!(shop.encode(), bytes, "and writes it in the same bytes");
 }
 
 #[test]

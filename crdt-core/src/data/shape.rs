@@ -70,6 +70,8 @@ pub struct Shape {
     /// What the Rust types of its values and keys can hold.
     pub(crate) values: Elements,
     pub(crate) key_type: Elements,
+    /// Whether it is a map that another type is made of. Its keys have no marks.
+    pub(crate) is_bare: bool,
 }
 
 pub(crate) static ANY: Shape = Shape::new(Type::Any);
@@ -89,6 +91,7 @@ impl Shape {
             fields: Vec::new(),
             values: Elements::ANY,
             key_type: Elements::ANY,
+            is_bare: false,
         }
     }
 
@@ -129,6 +132,16 @@ impl Shape {
     #[must_use]
     pub fn is_json(&self) -> bool {
         matches!(self.of, Type::Json | Type::WholeJson)
+    }
+
+    /// Returns the kind of its values, if it is a map whose keys exist from their creation to their removal.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn marked_kind(&self) -> Option<Kind> {
+        if self.of != Type::Of(Kind::OrMap) || self.is_bare {
+            return None;
+        }
+        self.item().kind().filter(|kind| kind.has_key_marks())
     }
 
     /// Returns the shape that a step leads to. All places in JSON have the shape of the whole.

@@ -276,8 +276,12 @@ impl<S: DotStore> Recorder<'_, S> {
                 // The stores on the path turn the entry into its copy. By `since`, the first dot that the open record
                 // has written, a text finds the characters that are back already.
                 let since = first_of(self.added()).unwrap_or(next);
-                let query = Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None };
+                let query =
+                    Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None, is_under_marks: false };
                 let asked = query.ask(&mut entry, self.store(), Some(&removed.store));
+                if asked.is_under_marks {
+                    self.set_marks_due(true);
+                }
 
                 // `earlier` is a copy of the same character that this undo has written already. Several dots of one
                 // character share it, or they would double with each concurrent undo.

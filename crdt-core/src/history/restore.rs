@@ -140,6 +140,11 @@ impl Comparison<'_> {
             return self.skipped.push(field);
         }
 
+        // A key that both sides show keeps its marks. Without that of its creation, a concurrent edit would hide it.
+        if at.mark.is_some() && has_path(&self.places.changed, &at.path) {
+            return;
+        }
+
         // Ask both sides whether the items around the entry show. Each answer also has `rewritten`: the entry that
         // would bring the outermost hidden one into view, such as its insertion, or else this entry itself.
         let here = at.ask(&side.held.store, Detail::Around);

@@ -31,7 +31,7 @@ pub use json::{AnyOf, SweptJson};
 pub use json::{MergedJson, WholeJsonValues};
 pub use lattice::{Greatest, GreatestByKey, Least};
 pub use list::ItemsByAge;
-pub use map::{AddWinsMap, BothFields, GrowingMap, StampedMap};
+pub use map::{AddWinsMap, BothFields, CreatedKeys, GrowingMap, KeyRule, RemovableKeys, StampedMap};
 pub use register::{EverySibling, LastWriter, LastWriterAlone};
 pub use rich_text::Formatted;
 pub use set::{AddWins, GrowOnly, RemoveWins};

@@ -208,6 +208,11 @@ impl Planner {
         Ok(id)
     }
 
+    /// Returns false for the writer of a seed or a migration, whose bytes have to be the same in every release.
+    fn writes_marks(&self) -> bool {
+        !self.writer.is_some_and(ReplicaId::is_derived)
+    }
+
     /// Returns true if the caller has not changed this data. Rows of a serde type must also have the same ids, because
     /// rows of equal content may be other items.
     fn is_unchanged(&self, base: &Snapshot, next: &Snapshot) -> bool {
@@ -369,6 +374,7 @@ impl Planner {
         self.check_size(now, key)?;
         let step = Step::Key(key.clone());
         let is_whole = now.shape.of == Type::WholeMap;
+        let is_marked = now.shape.marked_kind().is_some();
         let there = now.below(&step);
         if there.is_none() && is_taken_by_other_type(now, key) {
             return Err(OtherType.because(OTHER_TYPE));
@@ -384,13 +390,19 @@ impl Planner {
                 self.note_loss_by_put(now, &step, base.unwrap_or(&ABSENT));
                 self.push(now, Op::Put(step, self.checked_value(now, next)?))
             }
-            // Somebody has removed the key. In a whole map, that wins over changes of its value.
-            (Some(base), None) if is_whole => self.plan_removed_child(now, step, base, next),
-            // The key is new. If it cannot be planned as a row, a whole map needs an insertion before the value.
+            // Somebody has removed the key. Unless the map is add-wins, that wins over changes of its value.
+            (Some(base), None) if is_whole || is_marked => self.plan_removed_child(now, step, base, next),
+            // The key is new. If it cannot be planned as a row, it is created before its value.
             (None, None) if self.add_key_row(now, key, next) => Ok(()),
-            (None, None) if is_whole => {
+            (None, None) if is_whole || is_marked && self.writes_marks() => {
                 self.push(now, Op::Insert(key.clone()))?;
                 self.plan_child(now, step, None, &ABSENT, next)
+            }
+            // Without marks, only a key with an empty value has to be created.
+            (None, None) if is_marked => {
+                let edits_before = self.count_edits();
+                self.plan_child(now, step, None, &ABSENT, next)?;
+                if self.count_edits() == edits_before { self.push(now, Op::Insert(key.clone())) } else { Ok(()) }
             }
             // A key that was added on both sides is overwritten. In JSON, both share the object.
             (None, Some(other)) if !now.shape.is_json() => self.overwrite(now, step, other, next),

@@ -101,6 +101,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
 
     /// Writes an entry at the root cursor; see [`Scope::put_copy`].
     pub(crate) fn put_copy(&mut self, entry: S::Entry) {
+        self.scope_mut().ledger().set_marks_due(true);
         self.scope_mut().put_copy(entry);
     }
 

@@ -10,12 +10,15 @@
 use alloc::vec::Vec;
 
 use crate::state::edit::checkpoint::Renaming;
+use crate::state::marks::KeyMark;
 use crate::{Dot, DotRun, DotSet, DotStore, Observed, ReplicaId, Timestamp, Value};
 
 /// Carries a query about an entry through [`DotStore::undo`].
 #[derive(Debug)]
 pub struct Undoing {
     pub(crate) query: Query,
+    /// The mark that a map has turned the entry into, and the number of stores that the entry had below that map.
+    pub(crate) became: Option<(KeyMark, usize)>,
 }
 
 macro_rules! queries {
@@ -28,7 +31,7 @@ macro_rules! queries {
         $($(#[$only])? impl $name {
             /// Asks the store of an entry, and returns the query with its answer. See [`DotStore::undo`] for the arguments.
             pub(crate) fn ask<S: DotStore>(self, entry: &mut S::Entry, now: Option<&S>, removed: Option<&S>) -> Self {
-                let mut undoing = Undoing { query: Query::$name(self) };
+                let mut undoing = Undoing { query: Query::$name(self), became: None };
                 S::undo(entry, now, removed, &mut undoing);
                 let Query::$name(answered) = undoing.query else { unreachable!() };
                 answered
@@ -41,7 +44,7 @@ queries! {
     Context, Restore, Label, Amount, Total, Removal, Copies, Identity, Untimed, Covered,
     Sharers, Reveal, Overruled,
     Visibility, Near, Basis,
-    Reissue,
+    Reissue, Renewal,
     #[cfg(not(crdt_small))] Unfit,
 }
 
@@ -97,6 +100,8 @@ pub(crate) struct Restore {
     pub(crate) earlier: Option<Dot>,
     /// The label that has to stand before the copy of an amount.
     pub(crate) label: Option<i64>,
+    /// Whether the copy lies under a created key, which its edit has to [mark](crate::state::marks).
+    pub(crate) is_under_marks: bool,
 }
 
 /// Turns the entry of a `Counter` into this part of a label.
@@ -352,6 +357,15 @@ pub(crate) enum Moves {
     InPart,
     /// A store on the path does not say how.
     Never,
+}
+
+/// Turns an entry into the mark that its edit has to write on a key around it, if there is a key that lacks one.
+#[derive(Debug)]
+pub(crate) struct Renewal {
+    /// The first dot of the edit. A key that has a mark of this writer from there on needs no other.
+    pub(crate) since: Dot,
+    /// The marks that the new one replaces, or `None` if no mark is needed.
+    pub(crate) replaced: Option<DotSet>,
 }
 
 /// Returns the value of an entry that does not fit the Rust type of its field.

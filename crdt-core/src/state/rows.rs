@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! struct            number of fields u8 · (name · tag · body)* · END
-//! map               (key · tag · body)* · END
+//! map               (key · tag · body)* · END         each key first takes a dot for its mark, if the map's tag says so
 //! item              the body of a map whose only key is null
 //! whole map         (key · item)* · END
 //! list              (null · item)* · END

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::data::shape::{Shape, Type};
+use crate::state::marks::KeyMark;
 use crate::state::patch::Writing;
 use crate::state::query::Moves;
 use crate::state::query::Query;
@@ -160,6 +161,22 @@ pub trait DotStore: Default + Clone + 'static {
     ///
     /// Replicas keep their own facts about the data there, such as who votes on it.
     fn untyped(&self) -> Option<&crate::Document> {
+        None
+    }
+
+    /// Whether it is a record that keeps the marks of its key among its [untyped](Self::untyped) fields.
+    #[doc(hidden)]
+    const HOLDS_MARKS: bool = false;
+
+    /// Returns the entry of this record that is a mark on its key, or `None` if it has no place for one.
+    #[doc(hidden)]
+    fn mark_entry(_mark: KeyMark) -> Option<Self::Entry> {
+        None
+    }
+
+    /// Returns the mark that an entry of this record is, if any.
+    #[doc(hidden)]
+    fn as_mark(_entry: &Self::Entry) -> Option<KeyMark> {
         None
     }
 

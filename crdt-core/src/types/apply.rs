@@ -12,11 +12,12 @@ use crate::data::elements::Elements;
 use crate::data::shape::{Shape, Type};
 use crate::state::patch::{Op, UNFIT, Writing, Written};
 use crate::types::list::ItemEntry;
+use crate::types::map::BareMap;
 use crate::types::record::{Name, NodeEntry, Nodes};
 use crate::{
-    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentMap, Dot, DotStore, DwFlag, Edit, EditError, Element,
-    EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, LwwMap, LwwRegister, MvRegister, Node, OrMap, OrSet, PnCounter,
-    Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeMap,
+    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentList, DocumentMap, DocumentTree, Dot, DotStore, DwFlag,
+    Edit, EditError, Element, EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, LwwMap, LwwRegister, MvRegister, Node,
+    OrMap, OrSet, PnCounter, Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeMap,
 };
 
 pub(crate) trait Plain: DotStore {
@@ -160,14 +161,29 @@ impl<K: Element, V: DotStore> Plain for GMap<K, V> {
 
 impl<K: Element, V: Removable> Plain for OrMap<K, V> {
     fn shape() -> Shape {
-        Shape { of: Type::Of(Self::KIND), ..GMap::<K, V>::plain_shape() }
+        Shape { is_bare: !Self::HAS_MARKS, ..BareMap::<K, V>::plain_shape() }
     }
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
-        if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
-            edit.remove(&element::<K>(key)?);
-            return Ok(None);
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
         }
+        match (at.below(), at.op) {
+            (Some((key, at)), _) => return V::write_plain(&mut edit.value(element::<K>(&key)?), at),
+            (None, Op::Insert(key)) if Self::HAS_MARKS => edit.create_key(&element::<K>(key)?, V::KIND),
+            (None, Op::Remove(Step::Key(key))) => _ = edit.remove(&element::<K>(key)?),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
+impl<K: Element, V: Removable> Plain for BareMap<K, V> {
+    fn shape() -> Shape {
+        Shape { of: Type::Of(Self::KIND), is_bare: true, ..GMap::<K, V>::plain_shape() }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
         if let Some(rows) = at.new_keys() {
             return edit.add_keys(rows, at.times);
         }
@@ -291,7 +307,13 @@ impl<K: Name> Plain for Nodes<K> {
             return edit.add_keys(rows, at.times);
         }
 
+        // At an item, the shape is already that of its data.
+        let marked_kind = at.shape.marked_kind().filter(|_| !at.is_at_item);
         let Some((name, at)) = at.below() else {
+            if let (Op::Insert(key), Some(kind)) = (at.op, marked_kind) {
+                edit.create_key(&element::<K>(key)?, kind);
+                return Ok(None);
+            }
             let Op::Remove(step) = at.op else { return Err(UNFIT) };
             let kind = at.shape.below(step).and_then(Shape::kind).ok_or(UNFIT)?;
             edit.remove_kind(element::<K>(&step.clone().into_value())?, kind);
@@ -299,36 +321,44 @@ impl<K: Name> Plain for Nodes<K> {
         };
 
         let name = element::<K>(&name)?;
-        // The cursors of maps and items lack the kinds that a valid shape rules out there.
-        macro_rules! write_any {
-            ($($kind:ident: $store:ty,)+) => {
-                match at.shape.of {
-                    $(Type::Of(Kind::$kind) => <$store>::write_plain(
-                        &mut edit.inside::<K, $store>(
-                            name,
-                            |nodes, name| match nodes.get(name.clone(), Kind::$kind) {
-                                Some(Node::$kind(store)) => Some(store),
-                                _ => None,
-                            },
-                            |name, entry| (name.clone(), NodeEntry::$kind(entry.into())),
-                        ),
-                        at,
-                    ),)+
-                    Type::Of(Kind::List) => Items::write_plain(&mut edit.list(name), at),
-                    Type::Of(Kind::Tree) => Forest::write_plain(&mut edit.tree(name), at),
-                    Type::WholeMap => whole_map(&mut edit.map(name), at),
-                    Type::Json | Type::WholeJson => at.write_plain_json(&mut edit.map(name)),
-                    _ => Err(UNFIT),
-                }
-            };
+        match marked_kind {
+            Some(kind) => write_under(&mut edit.at_key(name.clone(), kind), name, at),
+            None => write_under(edit, name, at),
         }
+    }
+}
 
-        write_any! {
-            GCounter: GCounter, PnCounter: PnCounter, Counter: Counter, EwFlag: EwFlag, DwFlag: DwFlag, Text: Text,
-            LwwRegister: LwwRegister<Value>, MvRegister: MvRegister<Value>, LwwMap: LwwMap<Value, Value>,
-            GSet: GSet<Value>, OrSet: OrSet<Value>, RwSet: RwSet<Value>,
-            RichText: RichText, Record: Document, OrMap: DocumentMap, GMap: DocumentMap,
-        }
+/// Applies an edit to the data under a name, which has the type of the edit's shape.
+fn write_under<K: Name>(edit: &mut Edit<'_, Nodes<K>>, name: K, at: Writing<'_>) -> Written {
+    // The cursors of maps and items lack the kinds that a valid shape rules out there, and would mark any key.
+    macro_rules! cursor {
+        ($kind:ident: $store:ty) => {
+            &mut edit.inside::<K, $store>(
+                name,
+                |nodes, name| match nodes.get(name.clone(), Kind::$kind) {
+                    Some(Node::$kind(store)) => Some(store),
+                    _ => None,
+                },
+                |name, entry| (name.clone(), NodeEntry::$kind(entry.into())),
+            )
+        };
+    }
+    macro_rules! write_any {
+        ($($kind:ident: $store:ty,)+) => {
+            match at.shape.of {
+                $(Type::Of(Kind::$kind) => <$store>::write_plain(cursor!($kind: $store), at),)+
+                Type::WholeMap => whole_map(cursor!(OrMap: DocumentMap), at),
+                Type::Json | Type::WholeJson => at.write_plain_json(cursor!(OrMap: DocumentMap)),
+                _ => Err(UNFIT),
+            }
+        };
+    }
+
+    write_any! {
+        GCounter: GCounter, PnCounter: PnCounter, Counter: Counter, EwFlag: EwFlag, DwFlag: DwFlag, Text: Text,
+        LwwRegister: LwwRegister<Value>, MvRegister: MvRegister<Value>, LwwMap: LwwMap<Value, Value>,
+        GSet: GSet<Value>, OrSet: OrSet<Value>, RwSet: RwSet<Value>, List: DocumentList, Tree: DocumentTree,
+        RichText: RichText, Record: Document, OrMap: DocumentMap, GMap: DocumentMap,
     }
 }
 
@@ -336,7 +366,7 @@ impl<K: Name> Plain for Nodes<K> {
 /// removes keys.
 fn whole_map(map: &mut Edit<'_, DocumentMap>, at: Writing<'_>) -> Written {
     match (at.path, at.op) {
-        ([Step::Key(key), ..], _) => return in_value(&mut map.list(key.clone()), at),
+        ([Step::Key(key), ..], _) => return in_value(&mut map.values(key.clone()), at),
         ([], Op::Insert(key)) => _ = map.insert_whole(key.clone()),
         ([], Op::Rows(.., rows)) => return map.insert_whole_rows(rows, at.times),
         ([], Op::Remove(Step::Key(key))) => _ = map.remove_whole(key.clone()),

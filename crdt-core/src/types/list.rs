@@ -13,8 +13,9 @@
 //! bytes.rs   the bytes
 //! ```
 
+use crate::types::map::BareMap;
 use crate::types::sequence::Name;
-use crate::{Edit, OrMap, Removable};
+use crate::{Edit, Removable};
 
 mod aside;
 mod bytes;
@@ -91,8 +92,8 @@ pub(crate) use rule::{Remains, Rule};
 /// was removed. The place of a moved item is a register of its own, as in Kleppmann, *Moving Elements in List CRDTs*,
 /// 2020. Here a later move replaces those that its writer has seen, so no clock is needed.
 ///
-/// **Choose** [`Text`](crate::Text) for characters, and [`OrMap`] if items have names and no order.
-pub type List<V> = Items<OrMap<(), V>>;
+/// **Choose** [`Text`](crate::Text) for characters, and [`OrMap`](crate::OrMap) if items have names and no order.
+pub type List<V> = Items<BareMap<(), V>>;
 
 /// A second name of [`List`].
 pub type WholeList<V> = List<V>;

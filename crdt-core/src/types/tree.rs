@@ -13,7 +13,8 @@
 //! bytes.rs     the bytes
 //! ```
 
-use crate::{DocumentItem, Dot, Edit, OrMap, Removable};
+use crate::types::map::BareMap;
+use crate::{DocumentItem, Dot, Edit, Removable};
 
 mod bytes;
 mod edit;
@@ -81,7 +82,7 @@ pub use forest::Forest;
 /// Trees*, 2021. They replay a log of moves. Here a reader chooses among the live edges of each node, so no log is needed.
 ///
 /// **Choose** [`List`](crate::List) if items never leave their list.
-pub type Tree<V> = Forest<OrMap<(), V>>;
+pub type Tree<V> = Forest<BareMap<(), V>>;
 
 /// A [`Tree`] whose nodes have types that are known only at run time. A node holds what an item of a
 /// [`DocumentList`](crate::DocumentList) does.

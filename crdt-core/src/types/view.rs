@@ -192,8 +192,11 @@ impl<'a> View<'a> {
             }
             _ => {
                 let slot = self.slot(step)?;
-                let is_there = matches!(slot, Slot::Item(_))
-                    || shape.kind().map_or_else(|| slot.nodes().next(), |kind| slot.get(kind)).is_some();
+                let is_there = match shape.kind() {
+                    _ if matches!(slot, Slot::Item(_)) => true,
+                    Some(kind) => slot.has(kind),
+                    None => Kind::KNOWN.iter().any(|kind| slot.has(*kind)),
+                };
                 is_there.then(|| self.in_slot(shape, slot))
             }
         }
@@ -274,7 +277,7 @@ impl<'a> View<'a> {
             }
             Stored::Record(record) => record.iter().for_each(|(name, _)| steps.push(Step::Field(name.clone()))),
             Stored::Map(map) | Stored::Json(Shown::Object(Container { map: Some(map), .. })) => {
-                map.iter().for_each(|(key, _)| steps.push(Step::Key(key.clone())));
+                map.keys().for_each(|(key, _)| steps.push(Step::Key(key.clone())));
             }
             Stored::Leaf(Node::LwwMap(map)) => map.iter().for_each(|(key, _)| steps.push(Step::Key(key.clone()))),
             _ => self.items().into_iter().for_each(|(id, _)| steps.push(item(id))),

@@ -26,6 +26,7 @@ use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, set_of};
+use crate::state::marks::Event;
 use crate::state::query::Detail;
 use crate::types::json::shown::is_of_seed;
 use crate::{Causal, Dot, DotSet, DotStore, Kind, Path, ReplicaId, Step, Value};
@@ -215,7 +216,12 @@ impl ConflictWatch {
         // Sort by path, so that an item or a key comes directly before its content.
         let removed = candidates.entries;
         let mut by_path = Vec::new();
-        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| by_path.push(at));
+        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| {
+            // Every edit under a key replaces this mark, which removes nothing.
+            if at.mark != Some(Event::Edited) {
+                by_path.push(at);
+            }
+        });
         by_path.order_by(|one, other| (&one.path, one.dots.first()).cmp(&(&other.path, other.dots.first())));
 
         let mut places = Places { empty: DotSet::new(), rewritten: DotSet::new() };
@@ -237,7 +243,9 @@ impl ConflictWatch {
             let mut shown = None;
             visit_place_of(&state.held, &removed.held, &at, &self.shape, &mut |other| {
                 at_place.insert_dots(other.dots);
-                if other.kind == at.kind && other.hidden(&state.held.store, Detail::Entry).is_none() {
+                if (other.kind, other.mark) == (at.kind, at.mark)
+                    && other.hidden(&state.held.store, Detail::Entry).is_none()
+                {
                     shown = shown.or(Some(other.dots.first()));
                 }
             });

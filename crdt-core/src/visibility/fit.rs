@@ -17,6 +17,7 @@ use alloc::vec::Vec;
 
 use crate::data::shape::{Shape, Type};
 use crate::state::indexed::{Indexed, first_entry, runs_among};
+use crate::state::marks::{Event, KeyMark};
 use crate::types::json::shown::marker;
 use crate::types::json::shown_path;
 use crate::{DotRun, DotSet, DotStore, Kind, Observed, Path, Step, WholeJson};
@@ -32,6 +33,8 @@ pub(crate) struct Located<S: DotStore> {
     /// The kind of the innermost store.
     pub(crate) kind: Kind,
     pub(crate) fit: Fit,
+    /// What the entry says of its key, if it is a mark. Its kind is then that of the map.
+    pub(crate) mark: Option<Event>,
 }
 
 /// The result of checking an entry against a shape.
@@ -62,10 +65,11 @@ impl<S: DotStore> Located<S> {
         }
 
         let fit = Fit::new(shape, &mut path, &kinds);
-        let kind = kinds.pop().unwrap_or(S::KIND);
+        let mark = KeyMark::of_kinds(&kinds).map(|mark| mark.event);
+        let kind = if mark.is_some() { Kind::OrMap } else { kinds.pop().unwrap_or(S::KIND) };
         // In a rich text, the last step names a flow, which is no place of its own.
         path.pop_if(|_| kind == Kind::RichText);
-        Self { dots, fit: Fit { is_red: fit.is_red || S::is_red(&entry), ..fit }, entry, path, kind }
+        Self { dots, fit: Fit { is_red: fit.is_red || S::is_red(&entry), ..fit }, entry, path, kind, mark }
     }
 
     /// Visits the entries that `held` has among `dots`, ascending. A run of characters or amounts is visited once, and
@@ -121,6 +125,13 @@ impl Fit {
                 }
                 // This is the innermost store.
                 (.., []) => break,
+                // This is the mark of a key. It fits if the value does.
+                (Type::Of(Kind::OrMap), _, [value, _]) if KeyMark::of_kinds(kinds).is_some() => {
+                    if shape.item().kind().is_some_and(|kind| kind != *value) {
+                        return Self { leaves_at: Some(steps + 1), ..other_type };
+                    }
+                    break;
+                }
                 // Skip the kinds that take no step: the key of a whole map, and the map that holds the data of an item.
                 (Type::WholeMap, _, [Kind::EwFlag, _, rest @ ..])
                 | (Type::Of(Kind::List | Kind::Tree), _, [_, rest @ ..])

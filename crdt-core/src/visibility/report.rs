@@ -94,7 +94,7 @@ impl ConflictWatch {
     ) -> Vec<HiddenRun> {
         let mut runs = Vec::new();
         Located::each(source, dots, &self.shape, &mut |at| {
-            let Verdict { visibility, rewritten } = at.ask_for_report(&state.held.store, detail);
+            let Verdict { visibility, rewritten } = at.ask_for_report(&state.held.store, &source.store, detail);
             let dot = at.dots.first();
             // The `covers` of a mark are the marks that show in place of it, or of a part of it.
             let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
@@ -226,7 +226,7 @@ impl ConflictWatch {
         // Only for a move or a style does the answer have `values`: what it says, and what holds instead. Otherwise its
         // `blockers` are the entries that show instead.
         let at = Located::<S>::new(first.dots, first_entry(&state.held, first.dots), &self.shape);
-        let visibility = at.ask_for_report(&state.held.store, Detail::All).visibility;
+        let visibility = at.ask_for_report(&state.held.store, &state.held.store, Detail::All).visibility;
         let kind = match (visibility.hidden, &visibility.values) {
             (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
             (Some(Hidden::Outranked), _) => ConflictKind::MovedAgain,

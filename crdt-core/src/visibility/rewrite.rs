@@ -149,7 +149,8 @@ impl<S: DotStore> Edit<'_, S> {
 
         let mut missing = DotSet::new();
         Located::each(&context.held, &context.seen, shape, &mut |at| {
-            if !is_of_earlier_value(&at.path) && at.hidden(&self.held().store, Detail::Around).is_some() {
+            let verdict = at.ask_with(&self.held().store, Some(&context.held.store), at.query(Detail::Around));
+            if !is_of_earlier_value(&at.path) && verdict.visibility.hidden.is_some() {
                 missing.insert_dots(at.dots);
             }
         });
@@ -179,7 +180,7 @@ impl<S: DotStore> Edit<'_, S> {
                 let Some(entry) = self.held().entry(dots.first()) else { break };
                 let at = Located::<S>::new(dots, entry, shape);
                 let query = Visibility { confirms: true, ..at.query(Detail::Entry) };
-                let Verdict { visibility, rewritten: confirmation } = at.ask_with(&self.held().store, query);
+                let Verdict { visibility, rewritten: confirmation } = at.ask_with(&self.held().store, None, query);
                 let has_lost_part = visibility.winner.is_some() && !visibility.covers.is_empty();
                 if !has_lost_part {
                     break;

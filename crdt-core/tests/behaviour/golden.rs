@@ -3,8 +3,8 @@
 //! Each file holds one encoding, in hexadecimal. What it holds must decode, encode to itself, and be what a fixed
 //! history gives today. `digests.txt` holds the two digests of the states. wasm32 reads the same files.
 //!
-//! Which places a writer chooses in a text or list, which ranks for marks, and which edits for plain data, is no part of the format.
-//! Where a history gives others today, its bytes are in `tests/golden/places/`. The file in `v1/` stays, and must still decode and encode to itself.
+//! Which places a writer chooses in a text or list, which ranks for marks, which marks for keys, and which edits for plain data, is no part of the format.
+//! Where a history gives others today, its bytes are in `tests/golden/places/`, which `GOLDEN=places` writes. The file in `v1/` stays, and must still decode and encode to itself.
 //!
 //! **To add** a case, write it here and run
 //!
@@ -249,6 +249,7 @@ fn build() -> Vec<Case> {
     });
     cases.sample::<Text>("text");
     cases.sample::<OrMap<u8, Text>>("or-map-of-texts");
+    cases.sample::<OrMap<u8, Text>>("or-map-of-marked-texts");
     cases.sample::<EditWinsList<MvRegister<u64>>>("list");
     cases.sample::<OrMap<u8, EditWinsList<Text>>>("or-map-of-lists");
     cases.sample::<crdt_core::Tree<Text>>("tree");
@@ -383,7 +384,11 @@ fn folder() -> PathBuf {
 }
 
 fn adding() -> bool {
-    std::env::var_os("GOLDEN").is_some_and(|wish| wish == "add")
+    is_asked("add")
+}
+
+fn is_asked(wish: &str) -> bool {
+    std::env::var_os("GOLDEN").is_some_and(|asked| asked == wish)
 }
 
 /// 32 bytes a line.
@@ -407,8 +412,9 @@ fn a_fixed_history_gives_the_bytes_that_it_always_gave() {
     let cases = cases();
     assert!(cases.len() > 120, "{}", cases.len());
     for case in cases {
-        let today = fs::read_to_string(folder().join(format!("../places/{}.hex", case.name)));
-        match today.ok().map(|text| from_hex(&text)).or_else(|| stored(&case.name)) {
+        let today = folder().join(format!("../places/{}.hex", case.name));
+        match fs::read_to_string(&today).ok().map(|text| from_hex(&text)).or_else(|| stored(&case.name)) {
+            Some(bytes) if bytes != case.bytes && is_asked("places") => fs::write(today, to_hex(&case.bytes)).unwrap(),
             Some(bytes) => assert_eq!(to_hex(&case.bytes), to_hex(&bytes), "{}", case.name),
             None if adding() => {
                 fs::create_dir_all(folder()).unwrap();

@@ -319,19 +319,19 @@ fn fields_in_an_item_are_reached_by_their_names() {
 }
 
 #[test]
-fn a_list_below_a_key_is_removed_with_it_but_for_what_others_insert() {
+fn a_list_below_a_key_is_removed_with_it_whatever_others_insert_or_move() {
     let after = concurrently::<OrMap<u8, Lines>>(
         |notes| write(&mut notes.entry(1), "a b c"),
         |notes| done(notes.remove(&1)),
         |notes| notes.entry(1).insert(1).push("new"),
     );
-    assert_eq!(read(after.get(&1).unwrap()), "new");
+    assert!(after.is_empty());
     let after = concurrently::<OrMap<u8, Lines>>(
         |notes| write(&mut notes.entry(1), "a b c"),
         |notes| done(notes.remove(&1)),
         |notes| notes.entry(1).move_to(0, 2),
     );
-    assert_eq!(after.get(&1).map(Lines::len), Some(0));
+    assert!(after.is_empty());
 }
 
 /// The column of one list of counters whose items stand in one branch, as a delta.

@@ -13,6 +13,7 @@ mod grants;
 mod hidden;
 mod identity;
 mod json;
+mod keys;
 mod laws;
 mod laws_of_structs;
 mod lists;

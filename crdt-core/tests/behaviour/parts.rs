@@ -253,7 +253,8 @@ crdt_core::fields! { struct Lamp { whether_it_is_on: EwFlag } }
 fn copies_of_a_field_name_are_counted() {
     let mut state = Causal::<OrMap<u8, Lamp>>::new();
     let _ = state.edit(&mut Writer::new(A), |lamps| (0..40).for_each(|n| lamps.entry(n).whether_it_is_on().enable()));
-    let copies = 39 * "whether_it_is_on".len() as u64;
+    // Each struct also has the mark of its key.
+    let copies = 39 * ("whether_it_is_on".len() + "$+s".len()) as u64;
     let read = |copied_bytes_max| {
         let limits = DecodeLimits { copied_bytes_max, ..DecodeLimits::default() };
         Causal::<DocumentMap>::decode_within(&state.encode(), limits).map(|_| ()).map_err(|error| error.kind)

@@ -407,7 +407,7 @@ mod maps {
     }
 
     #[test]
-    fn removing_a_map_in_a_map_leaves_only_what_came_meanwhile_however_deep() {
+    fn removing_a_map_in_a_map_wins_over_what_came_meanwhile_however_deep() {
         type Rooms = OrMap<String, OrMap<String, OrSet<String>>>;
         let result = concurrently::<Rooms>(
             |rooms| {
@@ -417,9 +417,7 @@ mod maps {
             |rooms| done(rooms.remove("kitchen")),
             |rooms| done(rooms.entry("kitchen").entry("shelf").insert("bowl")),
         );
-        let kitchen = result.get("kitchen").unwrap();
-        assert!(kitchen.keys().eq(["shelf"]));
-        assert!(kitchen.get("shelf").unwrap().iter().eq(["bowl"]));
+        assert!(result.is_empty());
     }
 
     #[test]

@@ -292,7 +292,7 @@ fn s21_a_key_removed_while_somebody_types_below_it() {
         |notes| done(notes.remove(&1)),
         |notes| notes.entry(1).push(" and eggs"),
     );
-    assert_eq!(after.get(&1).map(Text::to_string).as_deref(), Some(" and eggs"));
+    assert!(after.get(&1).is_none());
 }
 
 #[test]
@@ -308,7 +308,7 @@ fn s22_a_text_in_a_list_in_a_map_is_removed_at_each_level() {
             },
             |doc| doc.map("notes").list(7u8).at(1).text(()).insert(1, "!"),
         );
-        let lines = after.map("notes").unwrap().list(7u8).unwrap().data();
+        let lines = after.map("notes").unwrap().list(7u8).into_iter().flat_map(|list| list.data());
         assert_eq!(lines.map(|line| line.text(()).unwrap().to_string()).collect::<Vec<_>>(), left);
     }
 }

@@ -4,7 +4,7 @@
 use crdt_core::plain::{Op, Sweep, Writing};
 use crdt_core::{
     Causal, Counter, Document, DocumentMap, Dot, DotStore, GMap, Json, Kind, List, Max, Merged, OrMap, Parent, Step,
-    Timestamp, Tree, Value, WholeJson, WholeMap, Writer,
+    Text, Timestamp, Tree, Value, WholeJson, WholeMap, Writer,
 };
 
 use super::field::id;
@@ -16,6 +16,14 @@ pub(super) fn or_map(size: u64) -> Call {
     Box::new(move |n| {
         assert!(map.get(&n).is_some() && map.contains_key(&n) && map.len() as u64 == size && !map.is_empty());
         let _ = map.edit(&mut writer, |map| (map.remove(&n), map.entry(n).add(1)));
+    })
+}
+
+pub(super) fn map_of_texts(size: u64) -> Call {
+    let (mut map, mut writer) = filled::<OrMap<u64, Text>>(size, |map, key| map.entry(key).push("a"));
+    Box::new(move |n| {
+        let _ = map.edit(&mut writer, |map| map.insert(n).push("b"));
+        let _ = map.edit(&mut writer, |map| map.at(n).unwrap().push("c"));
     })
 }
 

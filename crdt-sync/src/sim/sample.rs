@@ -3,7 +3,9 @@
 use crdt_core::laws::Enrolled;
 use crdt_core::laws::Refused;
 use crdt_core::laws::op::{CounterOp, Either, MapOp, RegisterOp, SetOp, StampedOp};
-use crdt_core::laws::spec::{AddWins, AddWinsMap, BothFields, Counting, EverySibling, LastWriter, Specification};
+use crdt_core::laws::spec::{
+    AddWins, AddWinsMap, BothFields, Counting, CreatedKeys, EverySibling, LastWriter, Specification,
+};
 use crdt_core::{Counter, LwwRegister, MvRegister, OrMap, OrSet, PnCounter};
 
 crdt_core::fields! {
@@ -26,7 +28,7 @@ pub type HouseholdOp = Either<
 
 /// What it means: each field by itself.
 type Meaning = BothFields<
-    BothFields<AddWinsMap<String, Counting>, AddWinsMap<u8, AddWinsMap<u8, AddWins<u8>>>>,
+    BothFields<AddWinsMap<String, Counting>, CreatedKeys<u8, AddWinsMap<u8, AddWins<u8>>>>,
     BothFields<BothFields<AddWins<u8>, Counting>, BothFields<EverySibling<u8>, LastWriter<u8>>>,
 >;
 

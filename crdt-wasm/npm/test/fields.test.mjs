@@ -189,7 +189,7 @@ test("elements are of any value, and come back as they were", () => {
   assert.equal(doc.root.tags.size, values.length);
 });
 
-test("a removed key keeps what was written there at the same time, and only that", () => {
+test("a removed key stays removed, whatever was written there at the same time", () => {
   const root = pair(
     (root) => root.cart.get("milk").quantity.increment(5),
     (root) => root.cart.delete("milk"),
@@ -199,10 +199,10 @@ test("a removed key keeps what was written there at the same time, and only that
       root.cart.get("eggs").flags.get("organic").enable();
     },
   );
-  assert.equal(root.cart.get("milk").quantity.value, 2);
-  assert.deepEqual(root.cart.keys(), ["eggs", "milk"]);
-  assert.equal(root.cart.size, 2);
-  assert.deepEqual([...root.cart].map(([key]) => key), ["eggs", "milk"]);
+  assert.equal(root.cart.get("milk").quantity.value, 0);
+  assert.deepEqual(root.cart.keys(), ["eggs"]);
+  assert.equal(root.cart.size, 1);
+  assert.deepEqual([...root.cart].map(([key]) => key), ["eggs"]);
   assert.equal(root.cart.get("eggs").flags.get("organic").value, true);
   root.cart.get("eggs").flags.get("organic").disable();
   assert.equal(root.cart.get("eggs").flags.has("organic"), false, "an entry that holds nothing is not there");

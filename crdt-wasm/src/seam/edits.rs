@@ -51,10 +51,10 @@ pub fn write_entry(doc: u32, handle: u32, key: &[u8], value: &[u8]) -> f64 {
     }))
 }
 
-/// Adds an element.
+/// Adds an element, or a key with an empty value.
 #[wasm_bindgen]
 pub fn insert(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Insert(&doc.stored_as(handle, value)?))))
+    changed(with_draft(doc, |doc| doc.insert(handle, &doc.stored_as(handle, value)?)))
 }
 
 /// Removes an element, or a key with all that is below it.

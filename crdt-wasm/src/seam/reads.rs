@@ -65,7 +65,7 @@ pub fn has(doc: u32, handle: u32, value: &[u8]) -> f64 {
 /// Answers whether any data is stored at a place.
 #[wasm_bindgen]
 pub fn there(doc: u32, handle: u32) -> f64 {
-    changed(with_draft(doc, |doc| Ok(doc.place(handle)?.is_some())))
+    changed(with_draft(doc, |doc| doc.is_there(handle)))
 }
 
 /// Answers the id of the item at an index of a list, or nothing if there is none.

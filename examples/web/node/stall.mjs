@@ -12,7 +12,7 @@ import { fileStore } from "crdt-wasm/store/file";
 const schema = {
   apples: t.pnCounter(),
   price: t.mvRegister(),
-  sold: t.map(t.counter()), // by day. Not a wholeMap: if both devices begin a day, their counts must add up
+  sold: t.map(t.counter()), // by day: if both devices begin a day, their counts add up
 };
 const documentId = "a stall in Node";
 const relay = process.argv[2];

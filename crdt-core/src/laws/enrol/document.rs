@@ -155,8 +155,15 @@ fn shown<K: Name, N: Ord>(nodes: &Nodes<K>, name: impl Fn(&K) -> N) -> BTreeMap<
     let iterated = nodes.iter().len();
     assert_eq!((nodes.len(), nodes.is_empty()), (iterated, iterated == 0));
     let mut all = BTreeMap::<N, Shown>::new();
-    for (key, node) in nodes.iter() {
-        assert_eq!(nodes.get(key.clone(), node.kind()), Some(node), "what is iterated is found");
+    assert!(
+        nodes.iter().all(|(key, node)| nodes.get(key.clone(), node.kind()) == Some(node)),
+        "what is iterated is found"
+    );
+    for (key, kind) in nodes.keys_and_kinds() {
+        let empty = Node::empty(kind, 0);
+        let node = nodes.get(key.clone(), kind).unwrap_or(&empty);
+        let is_container = matches!(node, Node::OrMap(_) | Node::Record(_) | Node::GMap(_));
+        let is_created = nodes.is_created(key, kind);
         let (kind, text) = match node {
             Node::Counter(counter) => ("Counter", text(counter.read())),
             Node::EwFlag(flag) => ("EwFlag", text(flag.read())),
@@ -183,7 +190,11 @@ fn shown<K: Name, N: Ord>(nodes: &Nodes<K>, name: impl Fn(&K) -> N) -> BTreeMap<
             Node::GSet(set) => ("GSet", text(smalls::<BTreeSet<u8>>(set.iter()))),
             Node::GMap(map) => ("GMap", text(shown(map, small))),
         };
-        all.entry(name(key)).or_default().insert(kind, text);
+
+        // A container that holds only hidden edits looks absent.
+        if is_created || !is_container || text != "{}" {
+            all.entry(name(key)).or_default().insert(kind, text);
+        }
     }
     all
 }
@@ -212,5 +223,6 @@ fn listened<K: Name>(nodes: &Nodes<K>) -> BTreeMap<(K, String), String> {
         Node::GMap(map) => Some(listened(map)).filter(|inside| !inside.is_empty()).map(text),
     };
     let told = nodes.iter().filter_map(|(name, node)| Some(((name.clone(), text(node.kind())), tells(node)?)));
-    told.collect()
+    let created = nodes.keys_and_kinds().into_iter().filter(|(key, kind)| nodes.is_created(key, *kind));
+    told.chain(created.map(|(key, kind)| ((key.clone(), format!("created {kind:?}")), String::new()))).collect()
 }

@@ -9,10 +9,15 @@ use crate::{Edit, Element, GMap, LwwMap, OrMap, Removable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 
-impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
-    type Spec = spec::AddWinsMap<K, V::Spec>;
+impl<K: Element, V: Removable> spec::KeyRule for OrMap<K, V> {
+    const ARE_CREATED: bool = Self::HAS_MARKS;
+}
 
-    const SHARES_PATHS: bool = V::SHARES_PATHS;
+impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
+    type Spec = spec::RemovableKeys<K, V::Spec, Self>;
+
+    /// That a key came is told beside what is in it.
+    const SHARES_PATHS: bool = V::SHARES_PATHS || Self::HAS_MARKS;
 
     fn perform(map: &mut Edit<'_, Self>, op: &MapOp<K, StoreOp<V>>) -> Result<(), Refused> {
         match op {
@@ -30,11 +35,19 @@ impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
     }
 
     fn read(&self) -> BTreeMap<K, StoreValue<V>> {
-        GMap::read(self)
+        let keys: Vec<&K> = self.keys().collect();
+        assert!(keys.is_sorted() && keys.len() == self.len() && keys.is_empty() == self.is_empty());
+        assert!(probes::<K>().iter().all(|key| self.contains_key(key) == keys.contains(&key)));
+        assert!(Self::HAS_MARKS || self.iter().all(|(_, value)| !value.is_bottom()), "only a created key is empty");
+        self.iter().map(|(key, value)| (key.clone(), value.read())).collect()
     }
 
     fn looks_alike(one: &Self, other: &Self) -> bool {
-        GMap::looks_alike(one, other)
+        let keys = BTreeSet::from_iter(one.keys().chain(other.keys()));
+        keys.into_iter().all(|key| match (one.get(key), other.get(key)) {
+            (Some(_), None) | (None, Some(_)) if Self::HAS_MARKS => false,
+            (one, other) => values_look_alike(one, other),
+        })
     }
 }
 
@@ -60,14 +73,15 @@ impl<K: Element + Few, V: Enrolled> Enrolled for GMap<K, V> {
     }
 
     fn looks_alike(one: &Self, other: &Self) -> bool {
-        // A key whose value shows nothing (it waits with a removal, say) looks as if it were absent.
-        let nothing = V::default();
         let keys: BTreeSet<&K> = one.keys().chain(other.keys()).collect();
-        keys.into_iter().all(|key| {
-            let [one, other] = [one, other].map(|map| map.get(key).unwrap_or(&nothing));
-            V::looks_alike(one, other)
-        })
+        keys.into_iter().all(|key| values_look_alike(one.get(key), other.get(key)))
     }
+}
+
+/// A key whose value shows nothing (it waits with a removal, say) looks as if it were absent.
+fn values_look_alike<V: Enrolled>(one: Option<&V>, other: Option<&V>) -> bool {
+    let nothing = V::default();
+    V::looks_alike(one.unwrap_or(&nothing), other.unwrap_or(&nothing))
 }
 
 impl<K: Element + Few, T: Element + Few> Enrolled for LwwMap<K, T> {

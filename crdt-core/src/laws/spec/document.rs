@@ -1,5 +1,6 @@
 //! Documents: data types whose kind is known only at run time.
 
+use super::map::if_created;
 use super::{
     AddWins, Bounded, Counting, DisableWins, EnableWins, EverySibling, GrowOnly, Growing, LastWriter, RemoveWins,
     Specification, StampedMap, text,
@@ -12,9 +13,9 @@ use std::marker::PhantomData;
 use std::prelude::rust_2024::*;
 
 /// For each name and kind, the specification of that kind, applied to the edits of it. Removing a name covers the edits
-/// it saw, of all kinds that can be removed.
+/// it saw, of all kinds that can be removed. With `IS_MAP`, texts and containers follow [`CreatedKeys`](super::CreatedKeys).
 #[derive(Debug)]
-pub struct Nodes<K>(PhantomData<K>);
+pub struct Nodes<K, const IS_MAP: bool = false>(PhantomData<K>);
 
 /// The value under one name, by kind, without kinds that are empty. Values are text, as they have no common type.
 pub type Shown = BTreeMap<&'static str, String>;
@@ -34,7 +35,7 @@ macro_rules! of_kind {
 
 /// Computes what a reader should see under one name, from the events in `view`. Concurrent writers may have put several
 /// kinds there, so each kind is evaluated by its own specification.
-fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
+fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K, is_key: bool) -> Shown {
     let removals = view.filter(|event| matches!(event.op, NodesOp::Remove(it) if it == name));
     let edits = view.project(|op| match op {
         NodesOp::At(it, op) if it == name => Some(op),
@@ -49,16 +50,28 @@ fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
     show::<AddWins<u8>>(&mut shown, "OrSet", &of_kind!(left, Set));
     show::<EverySibling<u8>>(&mut shown, "MvRegister", &of_kind!(left, Register));
     show::<LastWriter<u8>>(&mut shown, "LwwRegister", &of_kind!(left, Stamped));
-    show::<StampedMap<u8, u8>>(&mut shown, "LwwMap", &of_kind!(left, StampedMap));
 
     // Only the count of each letter is specified here, and not their order.
-    let letters = text::letters(&of_kind!(left, Text));
-    if !letters.is_empty() {
-        shown.insert("Text", format!("{letters:?}"));
+    let maps = edits.project(|op| if let NodeOp::Map(op) = op { Some(&**op) } else { None });
+    if is_key {
+        if let Some(edits) = if_created(&of_kind!(edits, StampedMap), &removals) {
+            shown.insert("LwwMap", format!("{:?}", StampedMap::<u8, u8>::value(&edits)));
+        }
+        if let Some(edits) = if_created(&of_kind!(edits, Text), &removals) {
+            shown.insert("Text", format!("{:?}", text::letters(&edits)));
+        }
+        if let Some(edits) = if_created(&maps, &removals) {
+            shown.insert("OrMap", format!("{:?}", Nodes::<u8, true>::value(&edits)));
+        }
+    } else {
+        show::<StampedMap<u8, u8>>(&mut shown, "LwwMap", &of_kind!(left, StampedMap));
+        let letters = text::letters(&of_kind!(left, Text));
+        if !letters.is_empty() {
+            shown.insert("Text", format!("{letters:?}"));
+        }
+        show::<Nodes<u8, true>>(&mut shown, "OrMap", &maps.unseen_by(&removals));
     }
 
-    let boxed = left.project(|op| if let NodeOp::Map(op) = op { Some(&**op) } else { None });
-    show::<Nodes<u8>>(&mut shown, "OrMap", &boxed);
     let boxed = left.project(|op| if let NodeOp::Record(op) = op { Some(&**op) } else { None });
     show::<Nodes<String>>(&mut shown, "Record", &boxed);
 
@@ -74,7 +87,7 @@ fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
     shown
 }
 
-impl<K: Few> Specification for Nodes<K> {
+impl<K: Few, const IS_MAP: bool> Specification for Nodes<K, IS_MAP> {
     type Op = NodesOp<K>;
     /// By name.
     type Value = BTreeMap<K, Shown>;
@@ -82,7 +95,7 @@ impl<K: Few> Specification for Nodes<K> {
     fn value(view: &View<'_, Self::Op>) -> Self::Value {
         let nodes =
             super::named(view, |op| if let NodesOp::At(name, _) = op { Some(name) } else { None }).map(|name| {
-                let shown = under(view, &name);
+                let shown = under(view, &name, IS_MAP);
                 (name, shown)
             });
         nodes.filter(|(_, shown)| !shown.is_empty()).collect()

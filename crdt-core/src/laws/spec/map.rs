@@ -1,7 +1,7 @@
 //! Maps and structs: each part follows the specification of its own type, applied to the edits of that part.
 
 use super::{Specification, named};
-use crate::laws::execution::View;
+use crate::laws::execution::{EventSet, View};
 use crate::laws::op::{AtKey, Either, Few, MapOp, StampedMapOp};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -16,17 +16,23 @@ pub(super) fn edited_keys<K: Few, Inner>(view: &View<'_, MapOp<K, Inner>>) -> im
     named(view, |op| if let MapOp::At(key, _) = op { Some(key) } else { None })
 }
 
-fn under<'a, K: Few, Inner>(view: &View<'a, MapOp<K, Inner>>, key: &K) -> View<'a, Inner> {
-    let removals = view.filter(|event| match event.op {
+fn removals_of<'a, K: Few, Inner>(view: &View<'a, MapOp<K, Inner>>, key: &K) -> View<'a, MapOp<K, Inner>> {
+    view.filter(|event| match event.op {
         MapOp::At(..) => false,
         MapOp::Remove(it) => it == key,
         MapOp::Clear => true,
-    });
-    let edits = view.project(|op| match op {
+    })
+}
+
+fn edits_of<'a, K: Few, Inner>(view: &View<'a, MapOp<K, Inner>>, key: &K) -> View<'a, Inner> {
+    view.project(|op| match op {
         MapOp::At(it, inner) if it == key => Some(inner),
         _ => None,
-    });
-    edits.unseen_by(&removals)
+    })
+}
+
+fn under<'a, K: Few, Inner>(view: &View<'a, MapOp<K, Inner>>, key: &K) -> View<'a, Inner> {
+    edits_of(view, key).unseen_by(&removals_of(view, key))
 }
 
 impl<K: Few, V: Specification> Specification for AddWinsMap<K, V> {
@@ -52,6 +58,74 @@ impl<K: Few, V: Specification> Specification for AddWinsMap<K, V> {
             MapOp::At(key, inner) => V::refuses(&under(view, key), writer, inner),
             MapOp::Remove(_) | MapOp::Clear => false,
         }
+    }
+}
+
+/// For each key that was created and not removed, the specification of the value's type. An edit creates its key if its
+/// writer does not see it. A removal takes the creations and edits that it saw, so other edits show only if a
+/// concurrent creation keeps the key. A creation also takes the edits that it saw, as they belong to a removed value.
+#[derive(Debug)]
+pub struct CreatedKeys<K, V>(PhantomData<(K, V)>);
+
+/// Returns the edits of one key that show, or `None` if the key is not there. `edits` are all edits of that key, and
+/// `removals` its removals.
+pub(super) fn if_created<'a, Inner, Other>(
+    edits: &View<'a, Inner>,
+    removals: &View<'_, Other>,
+) -> Option<View<'a, Inner>> {
+    let left = edits.unseen_by(removals);
+    let mut creations = EventSet::new();
+    for edit in left.iter_all() {
+        if !left.as_seen_by(&edit).iter().any(|earlier| creations.contains(earlier.id)) {
+            creations.insert(edit.id);
+        }
+    }
+
+    let creations = left.filter(|edit| creations.contains(edit.id));
+    if creations.is_empty() { None } else { Some(left.unseen_by(&creations)) }
+}
+
+impl<K: Few, V: Specification> Specification for CreatedKeys<K, V> {
+    type Op = MapOp<K, V::Op>;
+    type Value = BTreeMap<K, V::Value>;
+
+    fn value(view: &View<'_, Self::Op>) -> Self::Value {
+        let value_under = |key: K| {
+            let shown = if_created(&edits_of(view, &key), &removals_of(view, &key))?;
+            Some((key, V::value(&shown)))
+        };
+        edited_keys(view).filter_map(value_under).collect()
+    }
+
+    fn is_bottom(view: &View<'_, Self::Op>) -> bool {
+        Self::value(view).is_empty()
+    }
+}
+
+/// Says which rule the keys of a map follow.
+pub trait KeyRule: 'static {
+    /// Whether the values are structs, texts or containers.
+    const ARE_CREATED: bool;
+}
+
+/// [`CreatedKeys`] or [`AddWinsMap`], as `R` says.
+#[derive(Debug)]
+pub struct RemovableKeys<K, V, R>(PhantomData<(K, V, R)>);
+
+impl<K: Few, V: Specification, R: KeyRule> Specification for RemovableKeys<K, V, R> {
+    type Op = MapOp<K, V::Op>;
+    type Value = BTreeMap<K, V::Value>;
+
+    fn value(view: &View<'_, Self::Op>) -> Self::Value {
+        if R::ARE_CREATED { CreatedKeys::<K, V>::value(view) } else { AddWinsMap::<K, V>::value(view) }
+    }
+
+    fn is_bottom(view: &View<'_, Self::Op>) -> bool {
+        if R::ARE_CREATED { CreatedKeys::<K, V>::is_bottom(view) } else { AddWinsMap::<K, V>::is_bottom(view) }
+    }
+
+    fn refuses(view: &View<'_, Self::Op>, writer: usize, op: &Self::Op) -> bool {
+        AddWinsMap::<K, V>::refuses(view, writer, op)
     }
 }
 

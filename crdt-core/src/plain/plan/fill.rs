@@ -23,9 +23,10 @@ use super::json::check_json_in;
 use super::leaves::check_size;
 use super::{Planned, Planner};
 use crate::data::snapshot::ABSENT;
-use crate::plain::{Op, Snapshot, Stored, Type, View};
+use crate::plain::{Op, Shape, Snapshot, Stored, Type, View};
 use crate::state::rows::{RowWriter, Tag};
 use crate::types::json::rows::JsonRows;
+use crate::types::map::marked::{MarkedKeys as _, Standing};
 use crate::types::record::Slot;
 use crate::{Kind, Parent, Path, Step, Value};
 
@@ -93,13 +94,21 @@ impl Planner {
     /// Plans a key that does not show in a map as a row. Returns false, and plans nothing, if it declines.
     pub fn add_key_row(&mut self, now: View<'_>, key: &Value, next: &Snapshot) -> bool {
         let is_map = matches!(now.shape.of, Type::WholeMap | Type::Of(Kind::OrMap | Kind::GMap));
-        let Some(tag) = Tag::of(now.shape.of).filter(|_| is_map) else { return false };
+        let Some(tag) = self.tag_of(now.shape).filter(|_| is_map) else { return false };
 
-        // A removed key of a whole map may have left entries behind. Only a single insertion clears those.
-        let is_stored =
-            matches!(now.stored, Stored::Map(map) if tag.is_whole() && map.stored(key, Kind::List).is_some());
+        // A removed key may have left entries behind. Only a single insertion clears those.
+        let is_stored = match (now.stored, now.shape.marked_kind()) {
+            (Stored::Map(map), Some(kind)) => map.standing(key, kind) != Standing::Absent,
+            (Stored::Map(map), None) => tag.is_whole() && map.stored(key, Kind::List).is_some(),
+            _ => false,
+        };
         let map = Place::of(now, self.path_weight());
         !is_stored && self.add_row(now, Target::in_map(tag), &mut |body| body.entry(map, key, next))
+    }
+
+    /// Returns the tag of a place, unless its type has no rows.
+    fn tag_of(&self, shape: &Shape) -> Option<Tag> {
+        if shape.marked_kind().is_some() && self.writes_marks() { Some(Tag::MARKED_MAP) } else { Tag::of(shape.of) }
     }
 
     /// Plans the data of an item that has none, and that the caller makes by itself.

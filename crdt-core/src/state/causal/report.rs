@@ -35,6 +35,7 @@ use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
 use crate::data::compose::{self, ItemAt, ListStep};
 use crate::state::edit::Observer;
 use crate::state::indexed::Indexed;
+use crate::state::marks::KeyMark;
 use crate::state::query::{Overruled, Reveal, Sharers};
 use crate::{Dot, DotRun, DotSet, DotStore, Kind};
 
@@ -262,13 +263,14 @@ impl<S: DotStore> Reporter<S> {
             }
         }
 
-        // Only an entry that keeps a node, an item or the value of a whole map in view has dependents. Such a value has
-        // the kind `EwFlag` here. Skip the search if the entry lies in an item whose entries were collected already, or
+        // Only an entry that keeps a node, an item, a key or the value of a whole map in view has dependents. Such a
+        // value has the kind `EwFlag` here. Skip the search if the entry lies in an item whose entries were collected already, or
         // inserts an item that is new in this edit and so still empty.
         let is_being_made = self.is_edit && kind == Kind::List && self.is_unseen_item(state, place);
         let may_have_dependents = match kind {
             Kind::Tree => !self.revealed.contains(&place),
             Kind::List | Kind::EwFlag => !is_dependent && (is_removal || !is_being_made),
+            Kind::DwFlag => !is_dependent && KeyMark::of_kinds(&self.places[place].kinds).is_some(),
             _ => false,
         };
         if may_have_dependents {
@@ -311,6 +313,12 @@ impl<S: DotStore> Reporter<S> {
         let mut kinds = Vec::with_capacity(8);
         let observed = if self.is_edit { &state.held.store } else { &self.empty }.observe(entry, &mut path);
         S::kinds_of(entry, &mut kinds);
+
+        // Both marks of a key are one place, which says whether the key is there.
+        if let Some(mark) = KeyMark::of_kinds(&kinds) {
+            kinds.truncate(kinds.len() - 2);
+            kinds.extend(KeyMark::created(mark.kind).kinds());
+        }
 
         let entry_number = self.entries.len();
         let places_before = self.places.len();

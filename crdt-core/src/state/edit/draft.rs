@@ -166,6 +166,8 @@ impl<S: DotStore> Draft<S> {
             replaced: Vec::new(),
             refused,
             is_next_a_copy: false,
+            // A draft does not remember where its steps have written.
+            are_marks_due: true,
             observer: None,
             has_entries: true,
             heaviest: 0,

@@ -16,6 +16,8 @@ use crate::{Element as _, Kind, Value};
 /// No store adds more than this to the weight of a new entry, beside its key. Neither does a value, beside its bytes.
 const STORE_WEIGHT_MAX: usize = 80;
 
+const MARK_NAME_BYTES: usize = 3;
+
 /// The number of dots that fit one run of a text, and one branch of a list.
 const DOTS_MAX: u64 = 1 << 30;
 
@@ -136,6 +138,10 @@ impl Measure<'_> {
                 // one, where the name is refused.
                 if kind == Kind::Record && label_weight > NAME_BYTES_MAX {
                     self.levels = usize::MAX;
+                }
+                // A mark is a flag in a struct under the key.
+                if tag.has_marks() {
+                    self.count_entry(inside.inside(MARK_NAME_BYTES).inside(0), 1);
                 }
                 self.tagged_body(inside)?;
             }

@@ -16,6 +16,9 @@ const TIMED: u8 = 0x20;
 /// On a value of JSON: its content lies under an id.
 const WITH_ID: u8 = 0x80;
 
+/// On a map: each key begins with the [mark](crate::state::marks) of its creation.
+const MARKED: u8 = 0x80;
+
 /// The kinds that have rows, by their numbers.
 static KINDS: [Option<Kind>; KIND_BITS as usize + 1] = {
     use Kind::{Counter, EwFlag, GMap, List, LwwMap, LwwRegister, MvRegister, OrMap, OrSet, Record, Text, Tree};
@@ -37,6 +40,7 @@ pub struct Tag(pub u8);
 impl Tag {
     /// A map whose values are not whole. The content of an item has this tag, too.
     pub const MAP: Self = Self(Kind::OrMap as u8);
+    pub(crate) const MARKED_MAP: Self = Self(Kind::OrMap as u8 | MARKED);
     pub(crate) const OBJECT: Self = Self(Kind::OrMap as u8 | JSON);
     pub(crate) const ARRAY: Self = Self(Kind::List as u8 | JSON);
     /// A new tuple of JSON. Its body is the list of its numbers, and its items have fixed ids.
@@ -87,6 +91,11 @@ impl Tag {
     #[must_use]
     pub fn is_whole(self) -> bool {
         self.0 & WHOLE != 0
+    }
+
+    /// Returns whether it is a map whose keys get marks.
+    pub(crate) fn has_marks(self) -> bool {
+        self == Self::MARKED_MAP
     }
 
     /// Returns whether it is a part of JSON.

@@ -58,7 +58,7 @@ fn add_dots_of(node: Option<&Node>, dots: &mut DotSet) {
 }
 
 /// Counts the stores from this place down to the entry. The count identifies a place on the entry's path.
-fn depth_of(entry: &NodeEntry) -> usize {
+pub(crate) fn depth_of(entry: &NodeEntry) -> usize {
     let mut kinds = Vec::new();
     entry.kinds(&mut kinds);
     kinds.len()

@@ -13,7 +13,7 @@ use crate::codec::DecodeLimits;
 use crate::types::sequence::tests::{Chance, Step, nested, seeds, whole, written_out};
 use crate::types::sequence::{Branch, DEPTH_MAX};
 use crate::{
-    Causal, Counter, Delta, Document, DocumentList, Dot, DotStore as _, EditError, Merge, MvRegister, Observed,
+    Causal, Counter, Delta, Document, DocumentList, Dot, DotStore as _, EditError, Merge, MvRegister, Observed, OrMap,
     ReplicaId, Text, Writer,
 };
 

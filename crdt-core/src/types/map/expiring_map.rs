@@ -16,7 +16,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use self::dated::{Dated, DatedPlace};
-use super::GMap;
+use super::{BareMap, GMap};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
@@ -26,12 +26,12 @@ use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
 use crate::state::rows::RowReader;
 use crate::types::apply::element;
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Removable, Timestamp, Undoing, Value};
+use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, Removable, Timestamp, Undoing, Value};
 
 /// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Touching a key extends its
 /// deadline, and undoes no concurrent edit or removal.
 ///
-/// The values are data types, as in an [`OrMap`]. Reads take the time, and hide the keys whose deadline has come.
+/// The values are data types, as in an [`OrMap`](crate::OrMap). Reads take the time, and hide the keys whose deadline has come.
 /// [`remove_expired`](Edit::remove_expired) removes those. In `crdt-sync`, `Node::now` gives the time, and
 /// `Node::expire_keys` removes expired keys in the background.
 ///
@@ -101,7 +101,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 ///
 /// Values that [do not fit](crate::Causal::mismatches) at all expire only at replicas whose types they fit.
 ///
-/// **Choose** [`OrMap`] if keys stay until they are removed. An `ExpiringMap` cannot be the value of an `OrMap` or a list,
+/// **Choose** [`OrMap`](crate::OrMap) if keys stay until they are removed. An `ExpiringMap` cannot be the value of an `OrMap` or a list,
 /// as finding expired keys would then take a scan. Use a tuple as the key instead.
 #[derive(Clone)]
 pub struct ExpiringMap<K: Element, V: Removable> {
@@ -352,7 +352,7 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
     }
 
     fn plain_shape() -> Shape {
-        OrMap::<K, OrMap<u64, V>>::plain_shape()
+        BareMap::<K, BareMap<u64, V>>::plain_shape()
     }
 
     fn add_row(
@@ -361,7 +361,7 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
         _: Option<&Self::Entry>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> Option<()> {
-        add_row_like::<OrMap<K, OrMap<u64, V>>, Self>(self, row, visit)
+        add_row_like::<BareMap<K, BareMap<u64, V>>, Self>(self, row, visit)
     }
 
     fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {

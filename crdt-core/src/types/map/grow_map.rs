@@ -105,6 +105,15 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         self.iter().map(|(key, _)| key)
     }
 
+    /// Returns the keys and values in the order in which they are encoded.
+    pub(super) fn in_encoded_order(&self, to: &Encoder<'_>) -> Vec<(&K, &V)> {
+        let mut pairs = self.values.sorted();
+        if !K::ORDERED_AS_VALUES {
+            pairs.sort_by_cached_key(|(key, _)| to.value_of(*key));
+        }
+        pairs
+    }
+
     /// Returns the slot of a key, and inserts the value that `make` returns if the key is new. A new long key is
     /// registered with [`Twins`], so that copies can find it without hashing it again.
     #[inline]
@@ -313,10 +322,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         let mut keys = Vec::new();
         let mut values = Vec::new();
         for store in stores {
-            let mut pairs = store.values.sorted();
-            if !K::ORDERED_AS_VALUES {
-                pairs.sort_by_cached_key(|(key, _)| to.value_of(*key));
-            }
+            let pairs = store.in_encoded_order(to);
             to.varint(pairs.len() as u64);
             keys.extend(pairs.iter().map(|(key, _)| *key));
             values.extend(pairs.iter().map(|(_, value)| *value));

@@ -20,8 +20,10 @@ use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
 use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
 
-/// A remove-wins map whose values are data types: removing a key wins over a concurrent edit of its value. A key exists
-/// from its insertion to its removal, even if its value is empty.
+/// A map for data that was stored with this type. Use an [`OrMap`](crate::OrMap) for new fields.
+///
+/// A key exists from its insertion to its removal, whatever the type of its value. Of two values that are inserted
+/// concurrently, one is hidden.
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -43,19 +45,16 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
 /// let (typed, ()) = b.edit(&mut bob, |notes| notes.at("monday").unwrap().push("!"));
 /// a.merge(typed);
 /// b.merge(removal);
-/// assert!(a.is_empty() && b.is_empty());      // an `OrMap` would have the note "!"
+/// assert!(a.is_empty() && b.is_empty());
 /// ```
 ///
-/// Use it for new fields: it does not read the values of an [`OrMap`](crate::OrMap).
+/// It does not read the values of an [`OrMap`](crate::OrMap), nor the other way round.
 ///
 /// **Cost.** Looking up a key takes O(1). Each key is stored with a [`List`] of one item, and there are no tombstones. Edits
 /// that a removal had not seen stay stored until a replica next inserts or removes any key. A value that lost against a
 /// concurrent one stays stored until its own key is inserted or removed.
 ///
 /// **Source** and **limit.** They are the same as for [`List`](crate::List).
-///
-/// **Choose** [`OrMap`](crate::OrMap) if replicas that create the same key concurrently should share its value, as with
-/// word counts.
 #[derive(Clone)]
 pub struct WholeMap<K: Element, V: Removable> {
     keys: Keys<K, V>,

@@ -15,7 +15,37 @@ use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
 use crate::types::tree::DocumentTree;
-use crate::{Edit, RichText, Value};
+use crate::{DotStore, Edit, RichText, Value};
+
+impl<K: Name> Edit<'_, Nodes<K>> {
+    /// Returns a cursor for the data of a kind under a name. It creates a missing key whose value has marks.
+    fn child<F: DotStore>(
+        &mut self,
+        name: K,
+        kind: Kind,
+        get: for<'s> fn(&'s Nodes<K>, &K) -> Option<&'s F>,
+        lift: fn(&K, F::Entry) -> (K, NodeEntry),
+    ) -> Edit<'_, F> {
+        if K::IS_KEY && kind.has_key_marks() {
+            self.under_key(name, kind, get, lift)
+        } else {
+            self.inside(name, get, lift)
+        }
+    }
+}
+
+impl Edit<'_, DocumentGrowMap> {
+    /// Returns a cursor for the data under a key. These keys have no marks, whatever their kind.
+    fn child<F: DotStore>(
+        &mut self,
+        key: Value,
+        _: Kind,
+        get: for<'s> fn(&'s DocumentGrowMap, &Value) -> Option<&'s F>,
+        lift: fn(&Value, F::Entry) -> (Value, NodeEntry),
+    ) -> Edit<'_, F> {
+        self.inside(key, get, lift)
+    }
+}
 
 macro_rules! readers {
     ($name:ty; $($method:ident, $kind:ident, $store:ty, $get:ident;)+) => { $(
@@ -31,10 +61,11 @@ macro_rules! cursors {
     ($name:ty; $($method:ident, $kind:ident, $store:ty, $get:ident;)+) => { $(
         #[doc = concat!("Returns a cursor to edit the `", stringify!($kind), "` under a name.")]
         pub fn $method(&mut self, name: impl Into<$name>) -> Edit<'_, $store> {
-            self.inside(
-                (name.into(), Kind::$kind),
-                |nodes, name| nodes.node(&name.0, name.1).and_then(Node::$get),
-                |name, entry| Nodes::entry_under(&name.0, NodeEntry::$kind(entry)),
+            self.child(
+                name.into(),
+                Kind::$kind,
+                |nodes, name| nodes.node(name, Kind::$kind).and_then(Node::$get),
+                |name, entry| Nodes::entry_under(name, NodeEntry::$kind(entry)),
             )
         }
     )+ };
@@ -55,10 +86,11 @@ macro_rules! container_cursors {
     ($name:ty; $($method:ident, $kind:ident, $store:ty, $get:ident;)+) => { $(
         #[doc = concat!("Returns a cursor to edit the [`", stringify!($store), "`] under a name.")]
         pub fn $method(&mut self, name: impl Into<$name>) -> Edit<'_, $store> {
-            self.inside(
-                (name.into(), Kind::$kind),
-                |nodes, name| nodes.node(&name.0, name.1).and_then(Node::$get).map(AsRef::as_ref),
-                |name, entry| Nodes::entry_under(&name.0, NodeEntry::$kind(Box::new(entry))),
+            self.child(
+                name.into(),
+                Kind::$kind,
+                |nodes, name| nodes.node(name, Kind::$kind).and_then(Node::$get).map(AsRef::as_ref),
+                |name, entry| Nodes::entry_under(name, NodeEntry::$kind(Box::new(entry))),
             )
         }
     )+ };

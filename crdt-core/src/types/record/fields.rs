@@ -432,6 +432,19 @@ macro_rules! fields {
                     ::core::option::Option::Some(&self.$unknown)
                 }
 
+                const HOLDS_MARKS: bool = true;
+
+                fn mark_entry(mark: $crate::types::record::KeyMark) -> ::core::option::Option<Entry> {
+                    ::core::option::Option::Some(Entry::__unknown(mark.field()))
+                }
+
+                fn as_mark(entry: &Entry) -> ::core::option::Option<$crate::types::record::KeyMark> {
+                    match entry {
+                        Entry::__unknown(field) => $crate::types::record::KeyMark::of_entry(field),
+                        _ => ::core::option::Option::None,
+                    }
+                }
+
                 fn undo(
                     entry: &mut Entry,
                     now: ::core::option::Option<&Self>,
@@ -450,6 +463,7 @@ macro_rules! fields {
                         Entry::__converted(both) => {
                             both.1.undo(undoing);
                             <Self as $crate::DotStore>::undo(&mut both.0, now, removed, undoing);
+                            both.1.follow_mark(undoing);
                         }
                         Entry::__unfit(original) => original.undo(undoing),
                     }

@@ -347,6 +347,7 @@ impl<S: DotStore> DotStore for Box<S> {
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = S::HAS_RED;
     const HAS_DEADLINES: bool = S::HAS_DEADLINES;
+    const HOLDS_MARKS: bool = S::HOLDS_MARKS;
 
     crate::types::apply::plain_methods!();
 
@@ -356,6 +357,14 @@ impl<S: DotStore> DotStore for Box<S> {
 
     fn untyped(&self) -> Option<&crate::Document> {
         (**self).untyped()
+    }
+
+    fn mark_entry(mark: super::KeyMark) -> Option<Self::Entry> {
+        S::mark_entry(mark).map(Box::new)
+    }
+
+    fn as_mark(entry: &Self::Entry) -> Option<super::KeyMark> {
+        S::as_mark(entry)
     }
 
     fn find_expired(&self, now: crate::Timestamp, keys_left: &mut usize, dots: &mut crate::DotSet) {

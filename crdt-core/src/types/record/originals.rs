@@ -11,7 +11,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use super::{Columns, Document, Node, NodeEntry};
+use super::{Columns, Document, KeyMark, Node, NodeEntry};
 use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Typing};
 use crate::data::shape::Shape;
 use crate::state::bytes::recode;
@@ -91,7 +91,15 @@ impl Original {
             Query::Label(label) => Query::Label(*label),
             _ => return,
         };
-        self.entry.undo(None, Some(&alone), &mut Undoing { query });
+        self.entry.undo(None, Some(&alone), &mut Undoing { query, became: None });
+    }
+
+    /// Turns it into the mark that a map has just turned the converted entry into, under the keys as they are stored.
+    pub fn follow_mark(&mut self, undoing: &Undoing) {
+        let Some((mark, depth)) = undoing.became else { return };
+        self.entry.cut_to_mark(mark, depth);
+        let steps = path_of(&self.untyped()).len();
+        self.shown_keys.retain(|(at, _)| *at < steps);
     }
 }
 
@@ -110,6 +118,23 @@ impl NodeEntry {
             _ => None,
         };
         inner.map_or(Value::Null, Self::leaf_value)
+    }
+
+    /// Replaces what lies under the key that has `depth` stores below it by a mark on that key.
+    fn cut_to_mark(&mut self, mark: KeyMark, depth: usize) {
+        let mut kinds = Vec::new();
+        self.kinds(&mut kinds);
+        let inner = match self {
+            Self::OrMap(inner) if kinds.len() == depth + 1 => return inner.1 = mark.under_key(),
+            Self::OrMap(inner) | Self::GMap(inner) => Some(&mut inner.1),
+            Self::Record(inner) => Some(&mut inner.1),
+            Self::List(item) => item.data_mut().map(|inner| &mut inner.1),
+            Self::Tree(node) => node.data_mut().map(|inner| &mut inner.1),
+            _ => None,
+        };
+        if let Some(inner) = inner {
+            inner.cut_to_mark(mark, depth);
+        }
     }
 
     /// Visits the keys of the maps on the way, the outermost first.

@@ -10,7 +10,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use super::document::{Name, Nodes};
-use super::{Document, Node, NodeEntry, NodePlace};
+use super::{Document, KeyMark, Node, NodeEntry, NodePlace};
 use crate::state::rows::{RowReader, Tag};
 use crate::types::json::rows::content_id;
 use crate::types::json::tuple::fixed_name;
@@ -31,6 +31,7 @@ impl<K: Name> Nodes<K> {
     /// Reads the body of a struct or a map, and adds each field or key with its data.
     pub(super) fn add_children(&mut self, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         let is_whole_map = row.tag().is_whole();
+        let has_marks = row.tag().has_marks();
         self.reserve_fields(row.field_count());
 
         while row.has_more() {
@@ -41,6 +42,10 @@ impl<K: Name> Nodes<K> {
             }
 
             let kind = row.read_tag()?;
+            if has_marks {
+                let mark = KeyMark::created(Some(kind).filter(|kind| kind.has_key_marks())?);
+                row.graft(self, (name.clone(), mark.under_key()), visit);
+            }
             if row.tag().is_json_value() {
                 self.add_json_value(name, row, visit)?;
             } else {

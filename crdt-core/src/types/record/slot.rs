@@ -34,9 +34,14 @@ impl<'a, 'name> Slot<'a, 'name> {
         match self {
             Self::Empty => None,
             Self::Field(record, name) => record.stored(name, kind),
-            Self::Key(map, key) => map.stored(key, kind),
+            Self::Key(map, key) => map.shown(key, kind),
             Self::Item(item) => item.get((), kind),
         }
+    }
+
+    /// Returns whether a value of this kind is there, which under a key may be an empty one.
+    pub(crate) fn has(self, kind: Kind) -> bool {
+        if let Self::Key(map, key) = self { map.has(key, kind) } else { self.get(kind).is_some() }
     }
 
     pub(crate) fn nodes(self) -> impl Iterator<Item = &'a Node> {

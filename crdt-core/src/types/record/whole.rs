@@ -6,12 +6,13 @@
 
 use alloc::boxed::Box;
 
-use super::{DocumentItem, DocumentMap, Node, NodeEntry};
+use super::{DocumentItem, DocumentList, DocumentMap, KeyMark, Node, NodeEntry};
 use crate::state::patch::Written;
 use crate::state::rows::{Rows, Times};
 use crate::types::list::ItemEntry;
+use crate::types::map::marked::MarkedKeys as _;
 use crate::types::sequence::Name;
-use crate::{Edit, Value};
+use crate::{Edit, Kind, Value};
 
 impl Node {
     /// If this is what a [`WholeMap`](crate::WholeMap) stores under a key, returns the value that a reader sees:
@@ -28,7 +29,12 @@ impl DocumentMap {
     /// Returns the value under a key of a [`WholeMap`](crate::WholeMap).
     #[must_use]
     pub fn whole(&self, key: impl Into<Value>) -> Option<&DocumentItem> {
-        self.list(key)?.value()
+        self.values_of(&key.into())?.value()
+    }
+
+    /// Returns the concurrent values under a key. A whole map heeds no marks.
+    fn values_of(&self, key: &Value) -> Option<&DocumentList> {
+        self.stored(key, Kind::List)?.list().map(AsRef::as_ref)
     }
 }
 
@@ -38,7 +44,7 @@ impl Edit<'_, DocumentMap> {
     pub fn insert_whole(&mut self, key: impl Into<Value>) -> Edit<'_, DocumentItem> {
         let key = key.into();
         self.sweep(DocumentMap::add_remains);
-        let name = self.list(key.clone()).replace_value();
+        let name = self.values(key.clone()).replace_value();
         self.value(key, name)
     }
 
@@ -52,7 +58,7 @@ impl Edit<'_, DocumentMap> {
     /// Returns a cursor to edit the value under a key, or `None` if the key is missing.
     pub fn whole(&mut self, key: impl Into<Value>) -> Option<Edit<'_, DocumentItem>> {
         let key = key.into();
-        let name = self.view()?.list(key.clone())?.name_of_value()?;
+        let name = self.view()?.values_of(&key)?.name_of_value()?;
         Some(self.value(key, name))
     }
 
@@ -62,15 +68,26 @@ impl Edit<'_, DocumentMap> {
         let is_there = self.view().is_some_and(|map| map.whole(key.clone()).is_some());
         if is_there {
             self.sweep(DocumentMap::add_remains);
-            self.list(key).remove(..);
+            self.values(key.clone()).remove(..);
+
+            // A program that reads this as a map of lists has marked the key.
+            for mark in [KeyMark::created(Kind::List), KeyMark::edited(Kind::List)] {
+                let dots = mark.dots_in(self.view().and_then(|map| map.marks_of(&key)));
+                dots.iter().for_each(|dot| self.retire_here(dot));
+            }
         }
         is_there
+    }
+
+    /// Returns a cursor for the concurrent values under a key. Unlike that of an ordinary list, it writes no mark.
+    pub(crate) fn values(&mut self, key: Value) -> Edit<'_, DocumentList> {
+        self.inside(key, DocumentMap::values_of, |key, entry| (key.clone(), NodeEntry::List(Box::new(entry))))
     }
 
     fn value(&mut self, key: Value, name: Name) -> Edit<'_, DocumentItem> {
         self.inside(
             (key, name),
-            |map, (key, name)| map.list(key.clone())?.named(name),
+            |map, (key, name)| map.values_of(key)?.named(name),
             |(key, name), entry| (key.clone(), NodeEntry::List(Box::new(ItemEntry::inside(name, entry)))),
         )
     }

@@ -167,10 +167,7 @@ fn an_older_program_removes_a_key_with_all_that_lies_under_it() {
     new.merge(accepted::<Delta<newer::List>>(&removal.encode()));
     old.merge(accepted::<Delta<older::List>>(&concurrent.encode()));
     assert_eq!(old.encode(), new.encode());
-    let milk = new.lines().get("milk").unwrap();
-    assert_eq!((milk.amount().value(), milk.unit().get().map(String::as_str)), (0, Some("bottle")));
-    // The older program sees the key, as something lies under it.
-    assert!(old.lines().get("milk").is_some());
+    assert!(new.lines().get("milk").is_none() && old.lines().get("milk").is_none());
     let (all, _) = old.edit(&mut writer(3), |list| list.lines().clear());
     new.merge(accepted::<Delta<newer::List>>(&all.encode()));
     assert!(new.lines().is_empty());

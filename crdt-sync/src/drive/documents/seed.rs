@@ -13,6 +13,8 @@ use crate::types::ScopeId;
 
 /// The id of a seed begins with so many zeros. Where the greater id wins, a user does.
 const LOW_BYTES: usize = 5;
+/// The id under which a part is written first, to learn its bytes.
+const DRAFTER: [u8; 16] = [1; 16];
 /// A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them.
 const KEYS_MAX: usize = 64;
 
@@ -98,7 +100,7 @@ impl Seed<'_> {
     ) -> Result<Causal<Document>, PlainError> {
         let mut planner = Planner::new(false);
         planner.path = path.to_vec();
-        planner.writer = Some(ReplicaId::from_bytes([1; 16]));
+        planner.writer = Some(ReplicaId::from_bytes(DRAFTER));
         let patch = plan(&mut planner).map(|()| planner.finish())?;
         let write_as = |writer| {
             let mut state = around.clone();
@@ -119,7 +121,7 @@ impl Seed<'_> {
         };
 
         // Write once under a fixed id to get the bytes, and again under the id that is derived from them.
-        let draft = String::from_iter(write_as([1; 16])?.encode().iter().map(|byte| format!("{byte:02x}")));
+        let draft = String::from_iter(write_as(DRAFTER)?.encode().iter().map(|byte| format!("{byte:02x}")));
         let mut writer = ScopeId::named(&draft).to_bytes();
         writer[..LOW_BYTES].fill(0);
         Ok(write_as(writer).inspect(|part| _ = self.all.merge(part))?)

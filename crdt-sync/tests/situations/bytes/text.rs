@@ -5,12 +5,12 @@ mod histories;
 
 use std::ops::Range;
 
-use crdt_sync::crdt_core::{OrMap, Text};
+use crdt_sync::crdt_core::{GMap, OrMap, Text};
 use crdt_sync::{Config, Durability, RepairTier};
 
 use super::{CHECK, Duo};
 
-type Notes = Duo<OrMap<String, Text>>;
+type Notes = Duo<GMap<String, Text>>;
 
 impl Notes {
     fn linked(configure: impl Fn(&mut Config)) -> Self {
@@ -40,7 +40,7 @@ impl Notes {
         self.ms += 100 + self.ms * 7 % 131;
         let now = self.now();
         for (range, text) in splices {
-            self.replicas[here].edit(now, |notes| notes.entry("minutes").splice(range, text)).unwrap();
+            self.replicas[here].edit(now, |notes| notes.at("minutes").splice(range, text)).unwrap();
         }
         self.replicas[here].flush(now);
         self.run(true);
@@ -69,6 +69,22 @@ fn a_keystroke_takes_a_frame_of_20_bytes_also_at_a_deep_place() {
     (31..331).for_each(|at| duo.splice(0, [(at..at, &"quick brown fox "[at % 16..][..1])]));
     println!("300 keystrokes: {} bytes", duo.bytes + CHECK * duo.frames);
     assert!(duo.is_equal() && duo.bytes + CHECK * duo.frames <= 300 * 20);
+}
+
+#[test]
+fn a_keystroke_under_a_key_that_can_be_removed_also_sends_the_mark_of_that_key() {
+    let mut duo = Duo::<OrMap<String, Text>>::of(|config| config.durability = Durability::Memory);
+    duo.contact();
+    (duo.bytes, duo.frames) = (0, 0);
+    for at in 0..300 {
+        duo.ms += 100;
+        let now = duo.now();
+        duo.replicas[0].edit(now, |notes| notes.entry("minutes").insert(at, "a")).unwrap();
+        duo.replicas[0].flush(now);
+        duo.run(true);
+    }
+    println!("300 keystrokes: {} bytes", duo.bytes + CHECK * duo.frames);
+    assert!(duo.is_equal() && duo.bytes + CHECK * duo.frames <= 300 * 64);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crdt_core::types::map::MarkedEntry;
 use crdt_core::{Delta, DotSet, DotStore, ReplicaId, Timestamp};
 use crdt_sync::{Ballot, Message, Payload, Record, Reply, SlotMessage, SummaryOf};
 use serde_json::{Value, json};
@@ -36,7 +37,7 @@ fn entries(delta: &Delta<Page>) -> Value {
             Entry::title((stamp, text)) => vec![json!("title"), time(stamp), json!(text)],
             Entry::tags(tag) => vec![json!("tags"), json!(tag)],
             Entry::votes(amount) => vec![json!("votes"), json!(amount)],
-            Entry::links((key, link)) => vec![json!("links"), json!(key), json!(link)],
+            Entry::links((key, MarkedEntry::Value(link))) => vec![json!("links"), json!(key), json!(link)],
             // What says where a counter lies leaves its amounts out.
             Entry::seats((key, _)) => vec![json!("seats"), json!(key), json!(0), json!(0), json!([])],
             other => panic!("no sample has a field beyond: {other:?}"),

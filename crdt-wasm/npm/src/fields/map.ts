@@ -1,8 +1,9 @@
 import { Entries } from "./entries.js";
+import { ItemData } from "./plain/assign.js";
 import { entriesOf, type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
-import { type AssignOptions, KINDS, type Plain } from "./schema.js";
+import { type AssignOptions, hasCreatedKeys, KINDS, type Plain } from "./schema.js";
 import { readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
@@ -10,7 +11,7 @@ import { answerOf, seam } from "../ffi/wasm.js";
  * A map with a field under each key, from which no key can be removed. Keys are strings, or numbers if the schema says so. `F` is
  * the object that edits an entry, `S` its snapshot, and `L` the option `large`.
  *
- * A key exists as long as something is stored under it. To create a key, write something under it; there are no empty entries.
+ * To create a key, write something under it. In a `t.growMap`, a key exists only as long as its field holds something.
  */
 export class GrowMap<F, S, K extends string | number = string, L extends boolean = false> extends Entries<MapSnapshot<K, S, L>, S, K> {
   readonly #sorted = new Sorted<K, S>(this);
@@ -137,9 +138,43 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 /**
  * A map with a field under each key, as a {@link GrowMap}, from which keys can be removed.
  *
- * Removing a key removes what was seen under it. What others write there at the same time stays, and so does the key.
+ * The key of a struct, a text or a container exists from its first edit to `delete`, even if its field is empty. If it is removed and
+ * edited at the same time, it is gone. The key of a counter, a set, a flag or a register exists as long as that holds something, and an
+ * edit that `delete` had not seen stays. If several replicas create a key at the same time, their fields merge.
  */
 export class MapField<F, S, K extends string | number = string, L extends boolean = false> extends GrowMap<F, S, K, L> {
+  /**
+   * Puts a new field under a key, empty or with this data, in place of the one that is there. To change only what differs, call
+   * `get(key).assign(data)`.
+   * @throws what {@link assign} throws.
+   */
+  set(key: K, data?: Plain<F>): F {
+    const bytes = this.bytesOf(key);
+    return this.core.step(() => {
+      const item = data === undefined ? undefined : new ItemData(this, key, data);
+      const isThere = this.has(key);
+      if (!isThere && item?.addAsRow(bytes, 0)) return this.get(key);
+
+      const write = item?.plan();
+      if (isThere) this.delete(key);
+      this.create(key);
+      write?.(this.child(key));
+      return this.get(key);
+    });
+  }
+
+  /** @internal Adds a key with an empty field. */
+  create(key: K): void {
+    const bytes = this.bytesOf(key);
+    this.edit((doc, handle) => seam.insert(doc, handle, bytes));
+  }
+
+  /** @internal */
+  override creationOf(key: K): (() => void) | undefined {
+    if (!hasCreatedKeys(this.type) || this.type.whole) return super.creationOf(key);
+    return this.has(key) ? undefined : () => this.create(key);
+  }
+
   /** Removes a key, with all that this replica has seen under it. @returns whether there was something. */
   delete(key: K): boolean {
     const bytes = this.bytesOf(key);

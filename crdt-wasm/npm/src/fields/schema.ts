@@ -43,6 +43,12 @@ export const KINDS = {
 /** The name of a kind of field: that of the Rust type. */
 export type Kind = keyof typeof KINDS;
 
+const MARKED_KINDS: readonly Kind[] = ["struct", "text", "richText", "list", "tree", "map", "lwwMap"];
+
+/** @internal Whether a type is a map whose keys exist from their creation to their removal, even with empty values. */
+export const hasCreatedKeys = ({ kind, item, whole }: AnyType): boolean =>
+  kind === "map" && item !== undefined && (whole === true || MARKED_KINDS.includes(item.kind));
+
 /** @internal The number of a type in the seam. */
 export const codeOf = ({ kind, whole }: AnyType): number => KINDS[kind] + (whole ? 0x100 : 0);
 
@@ -266,7 +272,7 @@ const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "m
  *   stock: t.pnCounter(),
  *   title: t.lwwRegister<string>(),
  *   tags: t.orSet<string>(),
- *   cart: t.wholeMap(t.struct({ quantity: t.counter(), note: t.mvRegister<string>() })),
+ *   cart: t.map(t.struct({ quantity: t.counter(), note: t.mvRegister<string>() })),
  * };
  * ```
  */
@@ -336,10 +342,9 @@ export const t = {
   wholeList: list,
 
   /**
-   * A map with a field under each key, in which a removed key stays removed, even if its field is edited at the same time.
+   * Opens data that was stored with this type. Use {@link t.map} for new fields: neither type shows the data of the other.
    *
-   * A key exists from `set` to `delete`, even if its field is empty. Keys are strings, or numbers with `{ keys: "number" }`. Use it for
-   * new fields: it does not show the data of a {@link t.map}.
+   * A key exists from `set` to `delete`, whatever its field is. If two replicas set one key at the same time, one of the fields is hidden.
    */
   wholeMap: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
     item: T,
@@ -363,13 +368,14 @@ export const t = {
     type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
 
   /**
-   * A removed key can come back, with only what a concurrent edit wrote: for objects by id, prefer {@link t.wholeMap}.
+   * A map with a field under each key. If two replicas create one key at the same time, their fields merge.
    *
-   * This map has a field under each key, and suits counts by key. Keys are strings, or numbers with `{ keys: "number" }`.
+   * The key of a struct, a text or a container exists from its first edit to `delete`, and stays removed even if it is edited at the same
+   * time. That edit is reported as a conflict. The key of a counter, a set, a flag or a register exists as long as that holds something,
+   * and an edit that `delete` had not seen stays.
    *
-   * A key exists as long as something is stored under it, so there are no empty entries. Removing a key removes what was seen
-   * under it; what others write there at the same time stays. Keys of the other type, which another program may have written, are
-   * kept and passed on, but not shown.
+   * Keys are strings, or numbers with `{ keys: "number" }`. Keys of the other type, which another program may have written, are kept and
+   * passed on, but not shown.
    */
   map: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
     item: T,

@@ -14,14 +14,14 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
    * same time is lost; `get(key).assign(data)` keeps that. If several replicas set a key at the same time, one of the fields wins whole.
    * @throws what {@link assign} throws.
    */
-  set(key: K, data?: Plain<F>): F {
+  override set(key: K, data?: Plain<F>): F {
     const bytes = this.bytesOf(key);
     return this.core.step(() => {
       const item = data === undefined ? undefined : new ItemData(this, key, data);
       if (item?.addAsRow(bytes, 0)) return this.get(key);
 
       const write = item?.plan();
-      this.edit((doc, handle) => seam.insert(doc, handle, bytes));
+      this.create(key);
       if (write) write(this.child(key));
       else this.core.openRows(this, key, bytes);
       return this.get(key);

@@ -123,7 +123,7 @@ export const TABLE = {
   rwSet: set(t.rwSet(), toggle(add), removable(add)),
   // Without `large`, the snapshot of a map is a new plain object, as `toJSON` is here.
   growMap: map(t.growMap(t.lwwRegister(), { large: true }), put, (f, n) => f.get(key(0)).set(n), { get: put }),
-  map: map(t.map(t.lwwRegister(), { large: true }), put, toggle(put), { get: put, ...removable(put) }),
+  map: map(t.map(t.lwwRegister(), { large: true }), put, toggle(put), { get: put, set: putValue, ...removable(put) }),
   lwwMap: map(t.lwwMap({ large: true }), putValue, toggle(putValue), { get: (f) => f.get(key(0)), set: putValue, ...removable(putValue) }),
   struct: row(t.struct({ title: t.lwwRegister(), rest: t.lwwMap({ large: true }) }), { grow: (f, n) => putValue(f.rest, n), churn: (f, n) => f.title.set(n) }, {
     ...getters("id", "rest"),

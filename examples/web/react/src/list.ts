@@ -5,7 +5,7 @@ import { indexedDb } from "crdt-wasm/store";
 /** What is on the list. The key of an item is its name: two people who write down milk mean the same milk. */
 const schema = {
   title: t.lwwRegister<string>(),
-  items: t.wholeMap(t.struct({ amount: t.counter(), bought: t.ewFlag() })),
+  items: t.map(t.struct({ amount: t.counter(), bought: t.ewFlag() }), { key: "itemsByName" }),
 };
 
 // `?relay=ws://127.0.0.1:8787` in the address links with a server, too: `crdt-relay`.

@@ -111,7 +111,11 @@ impl Body<'_> {
                 let fixes_tuples = self.planner.has_tuples();
                 JsonRows { to: self.to, is_whole: map.shape.of == Type::WholeJson, fixes_tuples }.new_key(data)
             }
-            _ => self.tagged_body(start, place, data),
+            // No body is empty, so a key that stays with an empty value takes an edit of its own.
+            _ => {
+                self.tagged_body(start, place, data)?;
+                (self.to.len() > start || map.shape.marked_kind().is_none()).then_some(())
+            }
         }
     }
 
@@ -120,7 +124,8 @@ impl Body<'_> {
     fn tagged_body(&mut self, start: usize, place: Place<'_>, data: &Snapshot) -> Option<()> {
         if !data.is_absent() {
             let shape = place.shape;
-            let tag = Tag::of(shape.of).filter(|_| !shape.is_red && place.levels + shape.levels() <= DEPTH_MAX)?;
+            let tag =
+                self.planner.tag_of(shape).filter(|_| !shape.is_red && place.levels + shape.levels() <= DEPTH_MAX)?;
             self.to.tag(tag);
             if self.body(tag.kind()?, place, data)? {
                 return Some(());

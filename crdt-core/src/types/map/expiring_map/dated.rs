@@ -21,8 +21,9 @@ use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
 use crate::state::rows::RowReader;
 use crate::types::apply::element;
+use crate::types::map::BareMap;
 use crate::types::map::grow_map::encode_pairs;
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, GMap, OrMap, Place, Removable, Undoing, Value};
+use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, GMap, Place, Removable, Undoing, Value};
 
 #[derive(Clone, Default)]
 pub(super) struct Dated<V> {
@@ -221,7 +222,7 @@ impl<V: Removable> DotStore for Dated<V> {
     const KIND: Kind = Kind::OrMap;
 
     fn plain_shape() -> Shape {
-        OrMap::<u64, V>::plain_shape()
+        BareMap::<u64, V>::plain_shape()
     }
 
     fn add_row(
@@ -230,7 +231,7 @@ impl<V: Removable> DotStore for Dated<V> {
         _: Option<&Self::Entry>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> Option<()> {
-        add_row_like::<OrMap<u64, V>, Self>(self, row, visit)
+        add_row_like::<BareMap<u64, V>, Self>(self, row, visit)
     }
 
     fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
@@ -281,16 +282,16 @@ impl<V: Removable> DotStore for Dated<V> {
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
-        OrMap::<u64, V>::kinds_of(entry, kinds);
+        BareMap::<u64, V>::kinds_of(entry, kinds);
     }
 
     fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {
-        OrMap::<u64, V>::weigh(entry, levels)
+        BareMap::<u64, V>::weigh(entry, levels)
     }
 
     #[inline]
     fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
-        OrMap::<u64, V>::check_readable(entry, is_in_struct)
+        BareMap::<u64, V>::check_readable(entry, is_in_struct)
     }
 
     fn span((_, entry): &Self::Entry) -> u64 {

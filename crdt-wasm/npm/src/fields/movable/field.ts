@@ -86,7 +86,10 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
     if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
     if (parent === "strays") throw this.refusal("OUT_OF_RANGE", 'expected "root", "bin" or the id of a node as the parent, not "strays"');
-    return this.core.step(() => {
+
+    // If the function throws, to remove the node would leave the key that its creation has created.
+    const step = typeof fill === "function" && this.keyCreation() ? "stepOrRollBack" : "step";
+    return this.core[step](() => {
       const data = typeof fill === "function" || fill === undefined || fill === null ? undefined : new ItemData(this, index, fill);
       const counter = data?.addAsRow(this.#bytes(parent), index);
       if (counter) return this.get(`${this.core.writer}:${counter}`);

@@ -30,7 +30,7 @@ type Plan = (field: Base<unknown>) => boolean;
 
 export function assign(field: Base<unknown>, data: unknown, options: AssignOptions<unknown>): void {
   field.core.step(() => {
-    const [at, why] = [Spot.of(field), field.whyGone()];
+    const [at, why] = [Spot.of(field), field.whyGone() ?? whyRemovedSince(field, options)];
     if (why) {
       if (isPlainObject(options) && "base" in options) reportDropped(field, data, options.base);
       throw at.refusal(why, "OUT_OF_RANGE");
@@ -84,6 +84,13 @@ function write(field: Base<unknown>, at: Spot, wish: Wish, { base, ownNodes }: S
   }
   run(root);
   return report;
+}
+
+/** A base with content shows that a missing key was there. The changes of its form alone would bring back a part of it. */
+function whyRemovedSince(field: Base<unknown>, options: AssignOptions<unknown>): string | undefined {
+  const base = isPlainObject(options) ? options.base : undefined;
+  if (base === undefined || !field.keyCreation() || equal(base, field.current())) return undefined;
+  return "the key was removed from its map";
 }
 
 /** Reports a form's changes of a place that is gone, so that they are kept even if nobody catches the error. */

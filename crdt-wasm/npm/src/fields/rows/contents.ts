@@ -9,7 +9,7 @@ import { readValue, type Value } from "../../base/values.js";
 import type { Change } from "../change.js";
 import type { JsonObject } from "../json/field.js";
 import { layoutOf, type Part } from "../layout.js";
-import type { AnyType } from "../schema.js";
+import { type AnyType, hasCreatedKeys } from "../schema.js";
 import type { Key } from "../tree.js";
 import type { Fill } from "./fill.js";
 import { readObject, type RowCursor } from "./json.js";
@@ -52,8 +52,8 @@ class ContentsReader implements Contents {
   readonly json: [Path, JsonObject][] = [];
   readonly #cursor: RowCursor;
   readonly #from: Reader;
-  /** The values of whole maps so far. They have no changes of their own. */
-  #wholeValues = 0;
+  /** The keys so far that were created before their values. They have no changes of their own. */
+  #createdKeys = 0;
 
   constructor(cursor: RowCursor) {
     this.#cursor = cursor;
@@ -86,15 +86,15 @@ class ContentsReader implements Contents {
       const entry = { map: path, key: readValue(this.#from) as Key, isOnlyJson: false };
       keys.push(entry);
 
-      const before = this.changes.length + this.#wholeValues;
+      const before = this.changes.length + this.#createdKeys;
+      if (hasCreatedKeys(map)) this.#createdKeys++;
       if (map.whole) {
-        this.#wholeValues++;
         this.#cursor.nextId();
         this.content(item, [...path, entry.key]);
       } else {
         this.#place(item, [...path, entry.key]);
       }
-      entry.isOnlyJson = this.changes.length + this.#wholeValues === before;
+      entry.isOnlyJson = this.changes.length + this.#createdKeys === before;
     }
   }
 

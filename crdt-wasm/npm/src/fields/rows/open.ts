@@ -10,7 +10,7 @@ import { type Bytes, Writer } from "../../base/bytes.js";
 import { decodeValue, depthOf, isNested, writeScalar, writeValue } from "../../base/values.js";
 import type { Base } from "../base.js";
 import { type Layout, layoutOf, type Part } from "../layout.js";
-import type { AnyType } from "../schema.js";
+import { type AnyType, hasCreatedKeys } from "../schema.js";
 import { END, NULL, tagOf } from "./tags.js";
 
 /** Within these limits and those of the wasm, nothing can refuse an edit later. */
@@ -73,10 +73,11 @@ function isSamePlace(one: Field | undefined, other: Field | undefined): boolean 
 }
 
 /**
- * Returns true if the children of this container come into being by a write, as in a struct or a map. Items and the
- * keys of a whole map must be added first.
+ * Returns true if the children of this container come into being by a write, as in a struct or a map. Items must be
+ * added first, and so must the keys of structs, texts and containers.
  */
-const isMadeByWrites = ({ kind, whole }: AnyType): boolean => kind === "struct" || (kind === "map" && !whole);
+const isMadeByWrites = (type: AnyType): boolean =>
+  type.kind === "struct" || (type.kind === "map" && !hasCreatedKeys(type));
 
 export class OpenRows {
   readonly #to = new Writer(Infinity);
