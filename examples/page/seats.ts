@@ -5,6 +5,16 @@ import type { Stall } from "./market.ts";
 import { act } from "./tab.ts";
 import { seats as texts } from "./texts.ts";
 
+/** Asks a voter for the rights of all who are not here. Returns how many have moved, or nothing if it cannot be done now. */
+async function reclaim(stall: Stall, others: Other[]): Promise<number | undefined> {
+  // A tab that is offline sees nobody, and would take the rights of all.
+  if (stall.status.snapshot().server !== "synced") return undefined;
+
+  const body = others.map(({ replica }) => replica).join(" ");
+  const answer = await fetch(`seats/${stall.replicaId}`, { method: "PUT", body }).catch(() => undefined);
+  return answer?.ok ? Number(await answer.text()) : undefined;
+}
+
 export function lastSeats(stall: Stall, listOthers: () => Other[]): () => void {
   const counter = stall.root.seats;
   const [left, rights, said] = [byId("seats-left"), byId("seats-rights"), byId("seats-said")];
@@ -35,6 +45,11 @@ export function lastSeats(stall: Stall, listOthers: () => Other[]): () => void {
       done = counter.grant(to.value, 1);
     });
     say(done ? texts.handed(name) : texts.nothingToHand, !done);
+  });
+  byId("seats-reclaim").addEventListener("click", async () => {
+    const moved = await reclaim(stall, listOthers());
+    if (moved === undefined) say(texts.notReclaimed, true);
+    else say(moved > 0 ? texts.reclaimed(moved) : texts.nothingToReclaim);
   });
 
   let shown = "";

@@ -53,6 +53,9 @@ export const seats = {
   added: "Seat added. This tab has the right to sell it.",
   handed: (to: string) => `${to} may sell one seat more, this tab one less.`,
   nothingToHand: "There is no right here to hand over.",
+  reclaimed: (rights: number) => `This tab has taken over ${rights === 1 ? "1 right" : `${rights} rights`}.`,
+  nothingToReclaim: "Nobody who has left holds a right.",
+  notReclaimed: "Refused: taking rights back needs the servers. Go online, and try again.",
   nobody: "nobody yet",
 };
 

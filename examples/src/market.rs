@@ -17,6 +17,7 @@ pub mod pair;
 #[cfg(feature = "nats")]
 pub mod plug;
 mod policies;
+pub mod seats;
 pub mod site;
 mod switches;
 pub mod terminal;

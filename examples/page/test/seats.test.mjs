@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, drawn, equal, figure, flip, open, picture, press, tidy, until } from "./stall.mjs";
+import { bytes, drawn, equal, figure, flip, open, openAt, picture, press, synced, tidy, until } from "./stall.mjs";
 
 let stall;
 before(async () => {
@@ -56,6 +56,37 @@ test("a right is handed over, and with it the seat", async () => {
   await press(two, "Sell a seat");
   await drawn(async () => assert.equal(await said(two), "Sold. 0 seats left."));
   await until(() => left(one), (count) => count === "0");
+});
+
+test("the seat of a visitor who has left is taken back and sold, and one who stays keeps theirs", async (context) => {
+  // Only its own relay lets the voters of a stall commit.
+  const site = await openAt("127.0.0.1");
+  context.after(site.stop);
+  const visit = async () => stall.tab(await stall.launch(), site.url);
+  const [leaves, stays, heir] = [await visit(), await visit(), await visit()];
+  const visitors = () => heir.locator("#seats-to option:not([value=''])").count();
+  const reclaim = "Take back the rights of those who left";
+  for (const page of [leaves, stays]) await press(page, "Add a seat");
+  await until(() => left(heir), (count) => count === "2");
+  await until(visitors, (count) => count === 2);
+  await leaves.close();
+  await until(visitors, (count) => count === 1);
+
+  await flip(heir);
+  await press(heir, reclaim);
+  await drawn(async () => assert.match(await said(heir), /^Refused: taking rights back needs the servers/));
+  await flip(heir);
+  await synced(heir);
+  await until(visitors, (count) => count === 1);
+
+  await press(heir, reclaim);
+  await drawn(async () => assert.equal(await said(heir), "This tab has taken over 1 right."));
+  await until(() => figure(heir, "Rights here"), (count) => count === "1");
+  for (const page of [heir, stays]) await press(page, "Sell a seat");
+  await until(() => left(heir), (count) => count === "0");
+  await press(heir, reclaim);
+  await drawn(async () => assert.equal(await said(heir), "Nobody who has left holds a right."));
+  for (const page of [stays, heir]) await page.close();
 });
 
 test("a name that is markup is shown as the text it is, and a presence without a name is left out", async () => {

@@ -9,7 +9,7 @@
 use std::error::Error;
 use std::hash::{BuildHasher as _, RandomState};
 use std::io::{stdin, stdout};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -17,8 +17,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use crdt_examples::market::bank::Bank;
 use crdt_examples::market::goods::Stall;
 use crdt_examples::market::pair::Pair;
-use crdt_examples::market::{site, terminal, voter};
+use crdt_examples::market::{seats, site, terminal, voter};
 use crdt_examples::random::Random;
+use crdt_sync::drive::tcp::{self, Security};
 use crdt_sync::drive::{Node, websocket};
 use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId, Voters};
@@ -139,6 +140,12 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
         natives.push((node, link));
     }
 
+    // To commit, voters need a link with each other.
+    let [(warehouse, _), (kiosk, _)] = &natives[..] else { unreachable!("both were opened") };
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+    let connection = tcp::connect(kiosk, listener.local_addr()?.to_string(), Security::Plain);
+    let between_voters = (connection, tcp::listen(warehouse, listener, Security::Plain));
+
     let pair = Pair::start(&options.data, options.host, format!("{document}-board")).await?;
     if !options.quiet {
         pair.add_fan()?;
@@ -150,10 +157,12 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
     // The page. What is shown last is the one address that people need.
     let listener = listen(options.host, options.port).await?;
     let site = site::site(&options.page, &address, &document, voters.ids(), &pair, bank.into())?;
+    let site = site.merge(seats::seats(warehouse.clone()));
     println!("relay     ws://{address}  document {document}");
     println!("page      http://{}/", listener.local_addr()?);
     axum::serve(listener, site).with_graceful_shutdown(interrupted()).await?;
 
+    drop(between_voters);
     pair.close().await?;
     for (node, link) in natives {
         drop(link);
