@@ -107,8 +107,14 @@ impl Planner {
     }
 
     /// Returns the tag of a place, unless its type has no rows.
+    #[inline]
     fn tag_of(&self, shape: &Shape) -> Option<Tag> {
-        if shape.marked_kind().is_some() && self.writes_marks() { Some(Tag::MARKED_MAP) } else { Tag::of(shape.of) }
+        let tag = Tag::of(shape.of)?;
+        Some(if tag == Tag::MAP && shape.marked_kind().is_some() && self.writes_marks() {
+            Tag::MARKED_MAP
+        } else {
+            tag
+        })
     }
 
     /// Plans the data of an item that has none, and that the caller makes by itself.
