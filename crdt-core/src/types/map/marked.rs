@@ -259,9 +259,8 @@ impl<K> At<'_, K> {
             // comes into view in the opposite cases. `going` is 0 for a mark that is added.
             (Query::Reveal(reveal), _, Some(event)) => {
                 let may_switch = match (standing, event) {
-                    (Standing::Created, Event::Created) => creations() <= reveal.going as u64,
+                    (Standing::Created, Event::Created) | (Standing::Removed, Event::Edited) => reveal.going > 0,
                     (Standing::Removed, Event::Created) | (Standing::Unmarked, Event::Edited) => true,
-                    (Standing::Removed, Event::Edited) => reveal.going > 0,
                     _ => false,
                 };
                 if may_switch {
