@@ -20,8 +20,8 @@ pub struct EventSet {
 
 impl EventSet {
     /// Makes an empty set.
-    pub fn new() -> Self {
-        Self::default()
+    pub const fn new() -> Self {
+        Self { words: Vec::new() }
     }
 
     /// Adds an event.
@@ -252,6 +252,17 @@ impl<'a, Op> View<'a, Op> {
             (*one, covered_by)
         };
         View { occurrences: self.occurrences.iter().map(cover).collect() }
+    }
+
+    /// Returns the events that no event in `starts` knew of. Those begin anew: to them, all that they knew of is gone.
+    pub fn begun_by(&self, starts: &EventSet) -> View<'a, Op> {
+        static NOTHING: EventSet = EventSet::new();
+
+        let mut view = self.unseen_by(&self.filter(|event| starts.contains(event.id)));
+        for (event, _) in view.occurrences.iter_mut().filter(|(event, _)| starts.contains(event.id)) {
+            event.visible = &NOTHING;
+        }
+        view
     }
 
     /// Returns the events that no other event of this view knew of.

@@ -5,6 +5,7 @@ use crate::laws::op::{AtKey, Few, MapOp, StampedMapOp, probes};
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
+use crate::types::map::marked::{MarkedKeys as _, Standing};
 use crate::{Edit, Element, GMap, LwwMap, OrMap, Removable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
@@ -44,9 +45,11 @@ impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
 
     fn looks_alike(one: &Self, other: &Self) -> bool {
         let keys = BTreeSet::from_iter(one.keys().chain(other.keys()));
-        keys.into_iter().all(|key| match (one.get(key), other.get(key)) {
-            (Some(_), None) | (None, Some(_)) if Self::HAS_MARKS => false,
-            (one, other) => values_look_alike(one, other),
+        keys.into_iter().all(|key| {
+            // Only a mark tells that a key has come or gone.
+            let has_mark = |map: &Self| matches!(map.standing(key, V::KIND), Standing::Created | Standing::Removed);
+            let is_told = one.contains_key(key) != other.contains_key(key) && (has_mark(one) || has_mark(other));
+            !is_told && values_look_alike(one.get(key), other.get(key))
         })
     }
 }

@@ -81,8 +81,7 @@ pub(super) fn if_created<'a, Inner, Other>(
         }
     }
 
-    let creations = left.filter(|edit| creations.contains(edit.id));
-    if creations.is_empty() { None } else { Some(left.unseen_by(&creations)) }
+    left.iter().any(|edit| creations.contains(edit.id)).then(|| left.begun_by(&creations))
 }
 
 impl<K: Few, V: Specification> Specification for CreatedKeys<K, V> {
