@@ -6,6 +6,8 @@ use core::ops::{Deref, RangeBounds};
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Kind};
+use crate::data::shape::Shape;
+use crate::state::patch::{Writing, Written};
 use crate::state::store::store_around;
 use crate::types::list::ItemEntry;
 use crate::types::sequence::Name;
@@ -96,7 +98,13 @@ impl<V: Removable> DotStore for EditWinsList<V> {
 
     const KIND: Kind = Kind::List;
 
-    crate::types::apply::plain_methods!();
+    fn plain_shape() -> Shape {
+        List::<V>::plain_shape()
+    }
+
+    fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        List::<V>::write_plain(&mut edit.items(), at)
+    }
 
     store_around!(items: List<V>);
 

@@ -292,11 +292,6 @@ wrappers! {
     [] DocumentGrowMap as DocumentMap {}
 }
 
-#[cfg(feature = "laws")]
-wrappers! {
-    [V: Removable] crate::laws::EditWinsList<V> as crate::List<V> {}
-}
-
 impl<K: Name> Plain for Nodes<K> {
     fn shape() -> Shape {
         Shape::new(Type::Any)
