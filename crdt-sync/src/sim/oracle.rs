@@ -158,15 +158,15 @@ pub(super) struct Oracle<S: Enrolled> {
 }
 
 /// The identity with this number. They are ordered as their numbers are, which the specifications go by; their last
-/// bytes, which sketches go by, look random.
+/// bytes, which sketches go by, look random. None begins with as many zeros as the id of a seed or a migration.
 pub(super) fn identity(number: usize) -> ReplicaId {
     let mut chance = super::Chance::new(number as u64);
-    ReplicaId::from_u128(((number as u128 + 1) << 96) | u128::from(chance.draw()))
+    ReplicaId::from_u128(((number as u128 + 1) << 108) | u128::from(chance.draw()))
 }
 
 /// The number of an identity, or of the one that a replica has made this one of.
 fn number_of(id: ReplicaId) -> usize {
-    (u128::from_be_bytes(id.to_bytes()) >> 96) as usize - 1
+    (u128::from_be_bytes(id.to_bytes()) >> 108) as usize - 1
 }
 
 impl<S: Enrolled> Oracle<S> {
