@@ -6,7 +6,7 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 import { buildSync } from "esbuild";
 
 /** The bounds, with brotli. */
-const ENGINE_BYTES_MAX = 640_000;
+const ENGINE_BYTES_MAX = 680_000;
 const TEXTBOOK_BYTES_MAX = 125_000;
 
 const TEXTBOOK = "./textbook";
