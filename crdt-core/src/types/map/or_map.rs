@@ -45,7 +45,10 @@ use crate::{DotStore, Edit, Element, Removable};
 /// });
 /// let mut b = a.clone();
 ///
-/// let _ = a.edit(&mut alice, |home| home.notes().remove("monday") + home.stock().remove("nails"));
+/// let _ = a.edit(&mut alice, |home| {
+///     home.notes().remove("monday");
+///     home.stock().remove("nails");
+/// });
 /// let _ = b.edit(&mut bob, |home| {
 ///     home.notes().entry("monday").push("!");
 ///     home.stock().entry("nails").add(2);
