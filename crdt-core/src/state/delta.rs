@@ -361,7 +361,7 @@ mod tests {
             &|doc| doc.lww("title").write(stamp, long.as_str()),
             &|doc| doc.set(&long[..1_000]).insert(i128::MIN).then_some(()).unwrap(),
             &|doc| doc.record("a").record("b").lww_map("c").insert(stamp, 1u64, Value::List([Value::Null].into())),
-            &|doc| doc.map("d").map("e").register("f").write(long.clone().into_bytes()),
+            &|doc| doc.record("d").map("e").register("f").write(long.clone().into_bytes()),
         ];
 
         for edit in edits {

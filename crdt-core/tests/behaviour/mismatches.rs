@@ -126,11 +126,13 @@ fn a_typed_replica_keeps_the_bytes_of_an_untyped_one() {
             twin.merge(&written);
             if let Some(number) = edits.get(nth) {
                 let before = plain::read(&*twin.state).to_value();
+                let steps = history.steps_begun();
                 let _ = twin.edit(|twin| {
                     _ = rust.edit(|root| history.record(root, |typed| in_rust(*number, typed, twin)).keep())
                 });
                 assert_eq!(Causal::decode(&rust.state.encode()).as_ref(), Ok(&twin.state), "edit {}", number % 13);
-                if number % 3 == 0 && before != plain::read(&*twin.state).to_value() {
+                // To drop hidden edits is no step, although a map that had nothing else is gone then.
+                if number % 3 == 0 && history.steps_begun() > steps && before != plain::read(&*twin.state).to_value() {
                     twin.merge(&Delta::decode(&rust.edit(|root| _ = history.undo(root).keep()).encode()).unwrap());
                     assert_eq!(plain::read(&*twin.state).to_value(), before, "an undo brings back the originals");
                 }

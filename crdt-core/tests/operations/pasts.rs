@@ -43,9 +43,13 @@ pub(super) fn crowded_key(size: u64) -> Call {
 /// One step has overwritten all keys.
 pub(super) fn long_step(size: u64) -> Call {
     let ((mut state, mut writer), mut history) = (map_of(size), History::new(10));
-    state.edit(&mut writer, |root| history.record(root, |root| (0..size).for_each(|key| write(root, key)))).1.keep();
+    let set = |root: &mut Edit<'_, Document>, key: u64, value: &str| {
+        root.lww_map("field").insert(Timestamp::default(), key, value);
+    };
+    let set_all = |root: &mut Edit<'_, Document>| (0..size).for_each(|key| set(root, key, "long"));
+    state.edit(&mut writer, |root| history.record(root, set_all)).1.keep();
     let mut call = move |key| {
-        state.edit(&mut writer, |root| history.record(root, |root| write(root, key))).1.keep();
+        state.edit(&mut writer, |root| history.record(root, |root| set(root, key, "short"))).1.keep();
         assert!(state.edit(&mut writer, |root| history.undo(root)).1.keep());
     };
     // The long step has paid for one pass over it.

@@ -58,9 +58,18 @@ pub(super) enum Work {
 /// Constructors, what the macros for structs use, and the methods of a view or a whole state, which belong to no one data type.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
     ["new", "kind", "add_columns", "add_field", "read_field", "packed_id", "place_of"].contains(&name)
-        || ["record/access", "record/columns", "record/fields", "record/originals", "view", "convert", "counter/rights"]
-            .iter()
-            .any(|other| module == Path::new(other))
+        || [
+            "record/access",
+            "record/columns",
+            "record/fields",
+            "record/originals",
+            "view",
+            "convert",
+            "counter/rights",
+            "map/marked",
+        ]
+        .iter()
+        .any(|other| module == Path::new(other))
 }
 
 /// What can be done with every type.
@@ -284,7 +293,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(n),
             ReadAll "iter": f.iter().count(),
         }
-        OrMap, map, ["map/or_map", "map/expiring_map", "json"] {
+        OrMap, map, ["map/or_map", "map/expiring_map", "record/keys", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
             Read "a register": f.register(n),
@@ -295,6 +304,9 @@ pub(super) fn types() -> Vec<Type> {
             Typed "at/insert of texts": typed::map_of_texts,
             Read "has": f.has(&Value::from(n), Kind::MvRegister),
             Edit "create": f.create(NEW + n, Kind::Text),
+            Read "shown": f.shown(&Value::from(n), Kind::MvRegister).is_some(),
+            Read "is_created": f.is_created(&Value::from(n), Kind::Text),
+            Edit "at_key": f.at_key(Value::from(2 * NEW + n), Kind::Text),
             ReadAll "keys": f.keys().count(),
             Typed "get/set/insert/remove of JSON": typed::json,
             Typed "get/set/insert/remove of whole JSON": typed::whole_json,

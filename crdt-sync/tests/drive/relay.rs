@@ -381,7 +381,7 @@ async fn what_one_link_shows_is_bounded_and_takes_nothing_from_others() {
     let mut flood = Visitor::enter(&running, "shared", 1).await;
     let mut calm = Visitor::enter(&running, "shared", 2).await;
     let mut witness = Visitor::enter(&running, "shared", 3).await;
-    flood.say(&[9; 5_000]).await;
+    flood.say(&vec![9; 257 << 10]).await;
     for number in 0..200_u8 {
         flood.say(&[number; 4_000]).await;
     }

@@ -136,7 +136,7 @@ test("a text and a counter are saved by themselves, also back to their base", ()
 });
 
 for (const [name, start, theirs, expected] of [
-  ["has words", "Buy tea", (body) => body.insert(0, "Ann: "), "Ann: Buy green tea\nand milk"],
+  ["has words", "Buy tea", (body) => body.insert(1, "Ann: "), "Ann: Buy green tea\nand milk"],
   ["was empty", "", (body) => body.assign("Notes"), "Notes\nBuy green tea\nand milk"],
 ]) {
   test(`an autosave of a rich text that ${name} keeps what others write`, () => {

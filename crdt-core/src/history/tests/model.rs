@@ -94,8 +94,9 @@ impl Model {
             }
         }
 
-        // A letter also goes if somebody else has removed it and brought it back.
-        let is_its_letter = |fact| matches!(fact, Fact::Letter(..)) && step.added.iter().any(|added| added.0 == fact);
+        // If somebody else has removed the step's letter and brought it back, that copy goes in its place.
+        let gone = &step.added - &live;
+        let is_its_letter = |fact| matches!(fact, Fact::Letter(..)) && gone.iter().any(|added| added.0 == fact);
         let removed = live.into_iter().filter(|write| step.added.contains(write) || is_its_letter(write.0)).collect();
         self.make(1 - stack, copies, removed).or_else(|| self.invert(stack, turn))
     }

@@ -304,7 +304,7 @@ fn a_text_that_is_typed_over_for_long_stays_small() {
 }
 
 #[test]
-fn a_text_below_a_key_is_removed_with_it_but_for_what_others_type() {
+fn a_text_below_a_key_is_removed_with_it_whatever_others_type() {
     let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
     let mut mine = Causal::<OrMap<u8, Text>>::new();
     let (delta, ()) = mine.edit(&mut writers[0], |notes| notes.entry(1).push("call the plumber"));
@@ -312,11 +312,11 @@ fn a_text_below_a_key_is_removed_with_it_but_for_what_others_type() {
     theirs.merge(delta);
     let (typed, ()) = theirs.edit(&mut writers[1], |notes| notes.entry(1).insert(8, " nice"));
     let (removal, count) = mine.edit(&mut writers[0], |notes| notes.remove(&1));
-    assert_eq!(count, 16);
+    assert_eq!(count, 17, "the letters and the mark of the key");
     mine.merge(typed);
     theirs.merge(removal);
     assert_eq!(mine, theirs);
-    assert_eq!(mine.get(&1).map(Text::to_string).as_deref(), Some(" nice"));
+    assert!(mine.get(&1).is_none());
 }
 
 /// The first step that is refused ends the edit. The steps after it do nothing, and look for nothing.
@@ -429,7 +429,9 @@ fn a_letter_that_moves_to_another_text_is_told_in_both() {
         let before = read(state);
         let changes = state.merge_changes(delta);
         let told = [1u8, 2].map(|key| {
-            let change = changes.iter().find(|change| change.path == [crate::Step::Key(key.into())]);
+            // The key that comes or goes has a change of its own.
+            let mut texts = changes.iter().filter(|change| !change.splices.is_empty());
+            let change = texts.find(|change| change.path == [crate::Step::Key(key.into())]);
             apply(change.map_or(&[], |change| &change.splices), &before[usize::from(key) - 1])
         });
         assert_eq!(told, read(state));
@@ -447,7 +449,7 @@ fn texts_with_one_path_in_two_kinds_of_map_change_apart() {
     let changes = Causal::<crate::Document>::new().merge_changes(&delta);
     let mut texts: Vec<_> = changes.iter().map(|change| apply(&change.splices, "")).collect();
     texts.sort();
-    assert_eq!(texts, ["abc", "xy"]);
+    assert_eq!(texts, ["", "abc", "xy"], "the first is the key that has come");
 }
 
 /// The places of removed text and items take memory, at any depth.
