@@ -82,9 +82,22 @@ export class Tab {
     }
   }
 
+  /** The letters of an edit that throws were never written. */
+  #edit(write) {
+    return this.doc.edit(() => {
+      const { length } = this.written;
+      try {
+        write();
+      } catch (error) {
+        for (const letter of this.written.splice(length)) this.world.takenBack.add(letter);
+        throw error;
+      }
+    });
+  }
+
   #write(put) {
     const letter = this.world.newLetter(this.device);
-    return this.doc.edit(() => {
+    return this.#edit(() => {
       put(letter);
       this.written.push(letter);
       this.#listener("edit")();
@@ -101,7 +114,7 @@ export class Tab {
   }
 
   both() {
-    this.doc.edit(() => [this.add(), this.type()]);
+    this.#edit(() => [this.add(), this.type()]);
   }
 
   save() {
@@ -114,12 +127,14 @@ export class Tab {
     const letters = this.written.slice();
     // `dispose` is silent about a failure that was reported before.
     const isExcused = () => !disk || this.isDead || (what === "dispose" && this.heard.status?.storage === "failed");
-    world.track(this, Promise.resolve(call()).then(() => isExcused() || world.expect("confirmed edits are stored", lacking(letters, disk.letters), [], what)));
+    const unstored = () => lacking(lacking(letters, world.takenBack), disk.letters);
+    world.track(this, Promise.resolve(call()).then(() => isExcused() || world.expect("confirmed edits are stored", unstored(), [], what)));
   }
 
   read() {
     this.doc.status.snapshot();
     this.world.expect("own edits show at once", lacking(this.written, this.letters), []);
+    this.world.expect("an edit that throws leaves nothing", [...this.letters].filter((letter) => this.world.takenBack.has(letter)), []);
   }
 
   wait() {

@@ -37,6 +37,8 @@ class World {
   pairs = [];
   /** The device on which each letter was written. */
   homes = new Map();
+  /** The letters of edits that have thrown. */
+  takenBack = new Set();
   /** Letters that were written before their page went in order. */
   promised = [];
   #unsettled = 0;
