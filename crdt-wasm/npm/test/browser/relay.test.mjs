@@ -46,7 +46,7 @@ test("pages on one relay become equal, edit while it is dead, and are equal agai
     doc.root.price.set("b");
     doc.root.stock.decrement(1);
   });
-  assert.equal(await a.evaluate(() => doc.status.snapshot().unacked), 2);
+  assert.equal(await a.evaluate(() => doc.status.snapshot().unacked), 3, "two writes, and the creation of the key");
   await a.reload();
   await until(() => a.evaluate(() => window.ready));
   await openWith(a, "shared");
