@@ -340,7 +340,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "get": f.get(n.to_string(), Kind::MvRegister),
             Read "len": f.len(),
             Read "is_empty": f.is_empty(),
-            Edit "register": f.register(n.to_string()).write(n),
+            Edit "register": f.register(n.to_string()).write(NEW + n),
             Edit "remove": assert_eq!(f.remove(n.to_string()), 1),
             Edit "remove_kind": assert_eq!(f.remove_kind(n.to_string(), Kind::MvRegister), 1),
             Typed "stored/overwritable/overwrite": typed::overwritten_field,
