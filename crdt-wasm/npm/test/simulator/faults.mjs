@@ -4,6 +4,7 @@ import { Asks } from "../../dist/calls/asks.js";
 import { Telling } from "../../dist/fields/telling.js";
 import { Deferred } from "../../dist/base/deferred.js";
 import { Base } from "../../dist/fields/base.js";
+import { Core } from "../../dist/fields/core.js";
 import { Keeper } from "../../dist/store/keeper.js";
 import { Links } from "../../dist/document/link.js";
 import { Listeners } from "../../dist/base/listeners.js";
@@ -44,6 +45,10 @@ export const FAULTS = {
   "stored edits reach the server": [skip(Links, "transmit"), edit],
   "every edit crosses every link": [skip(Links, "transmit"), edit],
   "own edits show at once": [skip(Base, "stale"), [["act", 0, "add", "read"]]],
+  "an edit that throws leaves nothing": [
+    (mock) => mock.method(Core.prototype, "stepOrRollBack", Core.prototype.step),
+    [["plan", 0, "edit", "throw"], ["act", 0, "add"], ["act", 0, "read"]],
+  ],
   "subscribe hears every edit": [skip(Base, "notify"), edit],
   "onChange hears every edit once": [change(Telling, "tell", (tell, ...given) => tell(...given).flatMap((one) => [one, one])), edit],
   "onSplice hears every edit in order": [change(Deferred, "add", (_, call) => call()), CASES["a listener of the status types while text arrives"]],
