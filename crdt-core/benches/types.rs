@@ -5,8 +5,9 @@
 
 use std::hint::black_box;
 
+use crdt_core::Text;
+use crdt_core::dot_store::DotStore;
 use crdt_core::textbook::*;
-use crdt_core::{DotStore, Text};
 use criterion::{BatchSize, BenchmarkId, Criterion};
 
 const REPLICA_COUNTS: [u64; 2] = [3, 100];

@@ -6,7 +6,8 @@ use std::error::Error;
 use std::time::{Duration, Instant};
 
 use crdt_core::estimate::karp_flatt;
-use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer, merge_all};
+use crdt_core::lattice::merge_all;
+use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer};
 
 type State = Causal<OrSet<u64>>;
 

@@ -25,7 +25,7 @@
 //!
 //! These bytes have no checksum. [`Causal::encode_checked`](crate::Causal::encode_checked) adds one around them.
 
-mod checked;
+pub(crate) mod checked;
 mod column;
 mod decode;
 mod dots;
@@ -33,29 +33,21 @@ mod encode;
 mod error;
 mod extreme;
 mod ids;
-mod memo;
+pub(crate) mod memo;
 mod packed;
-mod short;
+pub(crate) mod short;
 
-#[doc(hidden)]
-pub use checked::Checked;
-pub use column::ColumnTag;
+pub(crate) use checked::Checked;
+pub(crate) use column::ColumnTag;
 pub use decode::{DecodeLimits, Decoder};
 pub use encode::Encoder;
 pub use error::{DecodeError, DecodeErrorKind};
 pub use ids::Ids;
-#[doc(hidden)]
-pub use memo::Memo;
-#[doc(hidden)]
-pub use short::short_value;
+pub(crate) use memo::Memo;
 
 pub use crate::state::bytes::{Canonical, decode};
 pub(crate) use decode::Typing;
 pub(crate) use dots::ENTRIES_PER_BYTE;
-
-/// A vector, for code that macros write into crates without `alloc` in scope.
-#[doc(hidden)]
-pub type StoreVec<T> = alloc::vec::Vec<T>;
 
 /// The version of bytes that hold a kind beyond [`Kind::ALL`]. All other bytes have version 1.
 pub const VERSION_MAX: u8 = 2;
@@ -82,7 +74,7 @@ pub enum Kind {
     GCounter = 1,
     /// [`PnCounter`](crate::PnCounter)
     PnCounter = 2,
-    /// [`BoundedCounter`](crate::BoundedCounter)
+    /// [`BoundedCounter`](crate::types::counter::BoundedCounter)
     BoundedCounter = 3,
     /// [`Counter`](crate::Counter)
     Counter = 4,
@@ -92,21 +84,21 @@ pub enum Kind {
     MvRegister = 6,
     /// [`EwFlag`](crate::EwFlag)
     EwFlag = 7,
-    /// [`DwFlag`](crate::DwFlag)
+    /// [`DwFlag`](crate::types::flag::DwFlag)
     DwFlag = 8,
     /// [`GSet`](crate::GSet)
     GSet = 9,
     /// [`OrSet`](crate::OrSet)
     OrSet = 10,
-    /// [`RwSet`](crate::RwSet)
+    /// [`RwSet`](crate::types::set::RwSet)
     RwSet = 11,
     /// [`OrMap`](crate::OrMap)
     OrMap = 12,
-    /// [`LwwMap`](crate::LwwMap)
+    /// [`LwwMap`](crate::types::map::LwwMap)
     LwwMap = 13,
     /// A struct made by [`fields!`](crate::fields), or a [`Document`](crate::Document)
     Record = 14,
-    /// [`GMap`](crate::GMap)
+    /// [`GMap`](crate::types::map::GMap)
     GMap = 15,
     /// [`Text`](crate::Text)
     Text = 16,
@@ -166,7 +158,7 @@ impl Kind {
     }
 
     /// Returns whether containers of this kind can be values of an [`OrMap`](crate::OrMap), where their key may be
-    /// removed; see [`Removable`](crate::Removable).
+    /// removed; see [`Removable`](crate::dot_store::Removable).
     #[must_use]
     pub const fn is_removable(self) -> bool {
         !matches!(

@@ -40,7 +40,7 @@ pub enum EditError {
     },
     /// The writer has used all of its 2⁴⁸ dots. Continue with a new [`Writer`](crate::Writer) under a fresh id.
     Exhausted,
-    /// [`Red`](crate::Red) data can be written only in one order, and this edit is not part of it. The same holds for
+    /// [`Red`](crate::types::Red) data can be written only in one order, and this edit is not part of it. The same holds for
     /// [`reclaim`](crate::Edit::reclaim).
     Red,
     /// A node of a [`Tree`](crate::Tree), its new parent, or a place in [`Json`](crate::Json) does not exist. Somebody may have
@@ -50,7 +50,7 @@ pub enum EditError {
     Cycle,
     /// A value for [`Json`](crate::Json) holds bytes, or the whole would be no object.
     NotJson,
-    /// A commit would overwrite a value that [does not fit its type](crate::Mismatch), and so looks absent. Clear it first.
+    /// A commit would overwrite a value that [does not fit its type](crate::conflicts::Mismatch), and so looks absent. Clear it first.
     Mismatch,
     /// A key or value of a `Custom` type does not read back as an equal one, so no replica could read it. Correct the serde
     /// attributes of the type.

@@ -111,46 +111,38 @@
 //!
 //! - [`op`]: the edits that a test can make, for each kind of type
 //! - [`execution`]: which edit knew of which
-//! - [`spec`]: the specifications
-//! - [`history`]: random histories, and how they are shrunk
-//! - [`world`]: runs one history and checks the laws
-//! - [`check`]: runs many histories
-//! - [`exhaustive`]: runs all short histories
-//! - [`tally`]: counts what a run contained
-//! - [`store`], [`plain`]: the traits for types to be tested
+//! - [`spec`]: the trait of specifications
 //! - [`color`]: finds which operations of an application need one order
-//! - [`subject`]: the trait for anything else
 
-pub mod check;
+mod check;
 pub mod color;
-mod edit_wins;
+pub(crate) mod edit_wins;
 mod enrol;
 mod erased;
 pub mod execution;
-pub mod exhaustive;
+mod exhaustive;
 mod fuzz;
-pub mod history;
+mod history;
 mod lattice;
-pub mod law;
+mod law;
 pub mod op;
-pub mod plain;
-pub mod resolver;
+mod plain;
+mod resolver;
 pub mod spec;
 mod state_based;
-pub mod store;
-pub mod subject;
-pub mod tally;
-pub mod world;
+mod store;
+mod subject;
+mod tally;
+mod world;
 
 // Thousands of histories: not for an interpreter.
 #[cfg(test)]
 mod bite;
 
 pub use check::{
-    Counterexample, Plan, Report, check_short_histories, check_subject, replay_subject, search, search_reporting,
+    Counterexample, Plan, Report, check_histories_up_to, check_plan, check_short_histories, check_subject,
+    replay_subject, search, search_reporting,
 };
-#[doc(hidden)]
-pub use edit_wins::EditWinsList;
 pub use fuzz::fuzz_subject;
 pub use history::{History, Step};
 pub use law::{Broken, Law};
@@ -158,7 +150,7 @@ pub use plain::{EnrolledPlain, Plain, PlainOp};
 pub use resolver::check_resolver;
 pub use state_based::{EnrolledState, StateBased};
 pub use store::{Enrolled, Store, StoreOp, StoreValue};
-pub use subject::{Refused, Subject};
+pub use subject::{OpOf, Refused, Subject, ValueOf};
 pub use tally::Tally;
 
 // Rust exports a macro from the root of its crate, where the docs hide these two.

@@ -89,9 +89,10 @@ pub mod codec;
 mod collections;
 mod data;
 mod error;
-#[doc(hidden)]
 pub mod estimate;
 mod history;
+#[doc(hidden)]
+pub mod internal;
 #[cfg(feature = "laws")]
 pub mod laws;
 mod merge;
@@ -109,22 +110,6 @@ pub mod types;
 mod value;
 mod versions;
 mod visibility;
-
-// A released import. Add no name to it: that name could clash with one from another glob import.
-#[doc(hidden)]
-pub mod prelude {
-    #[cfg(feature = "derive")]
-    #[doc(no_inline)]
-    pub use crate::Crdt;
-    #[cfg(feature = "serde")]
-    #[doc(no_inline)]
-    pub use crate::Custom;
-    #[doc(no_inline)]
-    pub use crate::{
-        Causal, Counter, Delta, Document, Dot, EwFlag, Float, LwwRegister, Merge, MvRegister, OrSet, Parent, ReplicaId,
-        RichText, Text, Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, Writer, plain,
-    };
-}
 
 /// Saved versions of a state, and their authors.
 pub mod archive {
@@ -179,38 +164,6 @@ pub mod values {
     pub use crate::value::{Element, Fields, Float, Unreadable};
 }
 
-// For crdt-sync and for bindings to other languages.
-#[doc(hidden)]
-pub use clock::dot::COUNTER_MAX;
-#[doc(hidden)]
-pub use state::causal::{Invalid, Moves};
-#[doc(hidden)]
-pub use state::delta::Effect;
-#[doc(hidden)]
-pub use state::edit::checkpoint::Checkpoint;
-#[doc(hidden)]
-pub use state::edit::draft::Draft;
-
-#[doc(hidden)]
-pub use state::causal::EditOptions;
-#[doc(hidden)]
-pub use state::causal::report::{Report, Reporting};
-#[doc(hidden)]
-pub use state::edit::fill::Built;
-#[doc(hidden)]
-pub use state::edit::overwrite::Overwrite;
-#[doc(hidden)]
-pub use state::edit::rollback::Rollback;
-
-#[doc(hidden)]
-pub use collections::small;
-#[doc(hidden)]
-pub use data::change::Outline;
-#[doc(hidden)]
-pub use history::{Joins, RecordedOverwrite, Recording, Rewrite};
-#[doc(hidden)]
-pub use migration::{Need, OldFieldsCache};
-
 // The names that the first page shows.
 pub use clock::dot::ReplicaId;
 pub use clock::hybrid::{HybridClock, Timestamp};
@@ -253,12 +206,12 @@ pub use state::delta::Delta;
 pub use state::edit::Edit;
 #[doc(inline)]
 pub use types::{
-    Json,
+    Json, WholeJson,
     counter::{Counter, GCounter, PnCounter},
     flag::EwFlag,
     list::{List, WholeList},
     map::{ExpiringMap, OrMap, WholeMap},
-    record::Document,
+    record::{Document, Node},
     register::{LwwRegister, MvRegister},
     rich_text::RichText,
     set::{GSet, OrSet},
@@ -266,41 +219,3 @@ pub use types::{
     tree::Tree,
 };
 pub use value::Value;
-
-// Released paths of names that the docs show in a module.
-#[cfg(feature = "rayon")]
-#[doc(hidden)]
-pub use parallel::merge_all;
-#[cfg(feature = "serde")]
-#[doc(hidden)]
-pub use types::register::Merged;
-#[cfg(not(crdt_small))]
-#[doc(hidden)]
-pub use visibility::mismatch::Mismatch;
-#[doc(hidden)]
-pub use {
-    clock::dot::{Dot, DotRun},
-    clock::dot_set::DotSet,
-    clock::hybrid::Skew,
-    codec::{Canonical, DecodeErrorKind, Kind, decode},
-    data::change::{Change, Extent, Observed, Path, Splice, Step},
-    data::parent::Parent,
-    history::{History, Noted},
-    merge::{Max, Min},
-    migration::{Migration, Migrator, Missed},
-    state::causal::Summary,
-    state::query::Undoing,
-    state::store::{DotStore, Place, Removable},
-    types::counter::BoundedCounter,
-    types::flag::DwFlag,
-    types::list::Items,
-    types::map::{GMap, LwwMap, SlotMap},
-    types::record::{DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node},
-    types::register::{Resolver, Siblings},
-    types::set::RwSet,
-    types::tree::{DocumentTree, Forest},
-    types::{Anchor, Red, Side, WholeJson},
-    value::{Element, Fields, Float, Unreadable},
-    versions::{Archive, ArchiveFull, Authors, Retention, Version},
-    visibility::{Conflict, ConflictKind, ConflictWatch, Sender},
-};

@@ -62,14 +62,17 @@ pub use migrator::{Migrator, Missed, Need, OldFieldsCache};
 use alloc::vec::Vec;
 
 use self::results::Results;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::collections::hash::{xxh3_64, xxh3_128};
-use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
+use crate::state::store::DotStore;
+use crate::{Causal, EditError, ReplicaId};
 
 /// An edit that counts once, however many replicas make it while they are apart. Use it to fill a new field from an old one.
 ///
 /// Replicas whose results are equal make the very same edit, so all that users write into it stays. Of different results the one stays
 /// that hides the fewest edits: those of users in the other results, and those of the old data that only the others have seen.
-/// Edits in the whole items of another result become [conflicts](crate::Conflict).
+/// Edits in the whole items of another result become [conflicts](crate::conflicts::Conflict).
 /// The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
 ///
 /// ```

@@ -55,56 +55,35 @@ pub(crate) mod item_ids;
 mod json;
 #[cfg(not(crdt_small))]
 mod parts;
-mod plan;
+pub(crate) mod plan;
 mod report;
 #[cfg(feature = "serde")]
-mod structs;
+pub(crate) mod structs;
 mod survey;
 mod text;
 
-#[doc(hidden)]
-pub use crate::collections::align::rising;
 #[cfg(feature = "serde")]
 pub use crate::data::convert_error::ConvertError;
 pub use crate::data::diff::splices_between;
 pub use crate::data::error::{PlainError, PlainErrorKind};
-#[doc(hidden)]
-pub use crate::data::matching::sources;
-#[doc(hidden)]
-pub use crate::data::parent::TOPS;
 #[cfg(feature = "markdown")]
 pub use crate::data::shape::Format;
 pub use crate::data::shape::{Keys, Shape, Type};
 pub use crate::data::snapshot::Snapshot;
-#[doc(hidden)]
-pub use crate::data::snapshot::{parse_id, spell_id};
-#[doc(hidden)]
-pub use crate::state::patch::{Op, Patch, Sweep, Write, Writing};
-#[doc(hidden)]
-pub use crate::state::rows::{RowReader, RowStart, Rows, Tag};
-#[doc(hidden)]
-pub use crate::types::json::array::packed_id;
-#[doc(hidden)]
-pub use crate::types::json::overwrite::JsonScalar;
-#[doc(hidden)]
-pub use crate::types::view::{Stored, View};
 pub use form::Base;
 #[cfg(feature = "json")]
 pub use json::{assign_json, to_json};
-#[doc(hidden)]
-pub use plan::{Loss, Pairing, Planner};
-#[cfg(feature = "serde")]
-#[doc(hidden)]
-pub use structs::{assign_rows, save_rows};
+pub(crate) use plan::{Loss, Planner};
 #[cfg(feature = "serde")]
 pub use structs::{assign_serde, assign_serde_from, read_as};
-#[doc(hidden)]
-pub use survey::Survey;
 
 use alloc::vec::Vec;
 
-use crate::types::view;
-use crate::{Conflict, DotStore, Edit, Timestamp};
+use crate::state::patch::{Patch, Sweep};
+use crate::state::store::DotStore;
+use crate::types::view::{self, View};
+use crate::visibility::Conflict;
+use crate::{Edit, Timestamp};
 
 /// Reads a data type as plain data. Takes time in its size.
 ///
@@ -216,7 +195,7 @@ impl Shape {
     ) -> Result<Planner, PlainError> {
         // Only a commit, which is applied in order, may edit red data. The next dot names the replica that writes.
         let mut planner = Planner::new(edit.is_in_order());
-        planner.writer = edit.next_dot(1).map(crate::Dot::replica);
+        planner.writer = edit.next_dot(1).map(crate::clock::dot::Dot::replica);
         let planned = view::with(self, edit.view(), |view| plan(&mut planner, view));
         planned.unwrap_or(Err(PlainErrorKind::Schema.because("a store in it has no plain form")))?;
         Ok(planner)

@@ -4,13 +4,13 @@
 //! |---|---|---|
 //! | states, deltas, plain lattices, anchors | their canonical bytes as base64url | their canonical bytes |
 //! | [`ReplicaId`](crate::ReplicaId) | its text | its 16 bytes |
-//! | [`Dot`](crate::Dot) | `[replica, counter]` | the same |
-//! | [`DotSet`](crate::DotSet) | `[[replica, first, last], …]` | the same |
+//! | [`Dot`](crate::clocks::Dot) | `[replica, counter]` | the same |
+//! | [`DotSet`](crate::clocks::DotSet) | `[[replica, first, last], …]` | the same |
 //! | [`VersionVector`](crate::VersionVector) | `[[replica, count], …]` | the same |
 //! | [`Timestamp`](crate::Timestamp) | `[ms, counter]` | the same |
 //! | [`Value`](crate::Value) | `{"Text": "milk"}`; numbers that JSON may round are texts | variant and content |
 //!
-//! Deserialising checks every value: a state by [`Canonical::decode`](crate::Canonical::decode), the rest by the rules
+//! Deserialising checks every value: a state by [`Canonical::decode`](crate::codec::Canonical::decode), the rest by the rules
 //! of its type. A derived `Deserialize` would accept values that no constructor makes.
 //!
 //! A [`Writer`](crate::Writer) cannot be serialised: a copy of it would issue dots that are already in use.

@@ -152,8 +152,8 @@ impl Hash for Float {
     label = "not an `Element`",
     note = "for a type of your own, enable the feature `serde` and implement `crdt_core::Custom`, which takes one line",
     note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
-    note = "for a float, use `crdt_core::Float`, which has an order",
-    note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
+    note = "for a float, use `crdt_core::values::Float`, which has an order",
+    note = "for a type with its own `Merge`, use `crdt_core::types::register::Merged<{Self}>` instead of a register"
 )]
 pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Whether `Ord` of this type agrees with the order of the [`Value`]s that it is converted to. Keys then need no

@@ -18,7 +18,10 @@ pub use authors::Authors;
 
 use alloc::vec::Vec;
 
-use crate::{Causal, Change, Delta, DotSet, DotStore};
+use crate::clock::dot_set::DotSet;
+use crate::data::change::Change;
+use crate::state::store::DotStore;
+use crate::{Causal, Delta};
 
 impl<S: DotStore> Causal<S> {
     /// Returns what a reader sees differently in another version of this state, which may be earlier, later or concurrent. Text
@@ -35,7 +38,7 @@ impl<S: DotStore> Causal<S> {
         changes
     }
 
-    /// The dots under which both hold different entries. There are some if edits were [reissued](crate::Checkpoint) in between.
+    /// The dots under which both hold different entries. There are some if edits were [reissued](crate::internal::Checkpoint) in between.
     pub(crate) fn clashes_with(&self, other: &Self) -> DotSet {
         self.equivocations(&other.restrict(&self.live())).into_iter().collect()
     }

@@ -47,9 +47,11 @@ pub(crate) use erase::PackedArrays;
 pub(crate) use fit::Located;
 pub(crate) use replacement::encode_replacement;
 
+use crate::Causal;
+use crate::clock::dot_set::DotSet;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::query::{Detail, Hidden, Near, Visibility};
-use crate::{Causal, DotSet, DotStore};
+use crate::state::store::DotStore;
 
 /// A store's answer to a [`Visibility`] query about one entry.
 pub(crate) struct Verdict<S: DotStore> {

@@ -3,9 +3,15 @@
 
 mod allocator;
 
+use crdt_core::clocks::{DotSet, Summary};
+use crdt_core::codec::Canonical;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::record::DocumentMap;
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Canonical, Causal, Counter, Delta, Document, DocumentMap, DotSet, Edit, EwFlag, GCounter, GSet,
-    LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, ReplicaId, RwSet, Summary, Value, VersionVector, Writer,
+    Causal, Counter, Delta, Document, Edit, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet,
+    ReplicaId, Value, VersionVector, Writer,
 };
 
 /// What one byte may cost at most: a small container takes a byte or two, and what a Rust type makes of it in memory.

@@ -11,11 +11,16 @@ mod replica;
 use std::cell::Cell;
 use std::time::Duration;
 
-use crdt_core::codec::{Decoder, Encoder};
+use crdt_core::changes::{Observed, Path};
+use crdt_core::clocks::{Dot, DotRun, DotSet};
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder, Kind};
+use crdt_core::dot_store::{DotStore, Removable};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Causal, Counter, DecodeError, DecodeErrorKind, Delta, Document, Dot, DotRun, DotSet, DotStore,
-    Edit, EditError, GCounter, Kind, List, LwwMap, Merge, MvRegister, Observed, OrMap, OrSet, Path, PnCounter,
-    Removable, ReplicaId, RwSet, Text, Timestamp, Value, Writer,
+    Causal, Counter, DecodeError, Delta, Document, Edit, EditError, GCounter, List, Merge, MvRegister, OrMap, OrSet,
+    PnCounter, ReplicaId, Text, Timestamp, Value, Writer,
 };
 use growth::timed;
 use replica::{Replica, done};
@@ -165,8 +170,8 @@ fn l16_a_flat_set_touches_the_same_at_a_thousand_and_at_a_million() {
 fn l16_a_nested_map_touches_the_same_at_a_thousand_and_at_a_million() {
     // Counted at both levels: a hundred keys, or a thousand times as many.
     type Nested = OrMap<u64, Counted<OrSet<u64>>>;
-    let counts = [1_000, 1_000_000]
-        .map(|size| curve::<Nested>(size, |n| (n / 10, crdt_core::types::map::MarkedEntry::Value(n))));
+    let counts =
+        [1_000, 1_000_000].map(|size| curve::<Nested>(size, |n| (n / 10, crdt_core::internal::MarkedEntry::Value(n))));
     eprintln!("{:?}", counts[1]);
     assert_flat(&counts[0], &counts[1], 12);
 }
@@ -369,7 +374,7 @@ fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
             Kind::RichText => document.rich_text("a").main().set_block(0, "b", 1),
             Kind::Text => document.text("a").insert(0, "b"),
             Kind::List => done(document.list("a").push()),
-            Kind::Tree => done(document.tree("a").create(crdt_core::Parent::Root, 0)),
+            Kind::Tree => done(document.tree("a").create(crdt_core::types::tree::Parent::Root, 0)),
             _ => panic!("{kind:?} needs an edit here"),
         };
         let one_id: fn(u64) -> Writer = |n| Writer::resume(ReplicaId::from_u128(1), 4 * n);
@@ -527,7 +532,7 @@ fn concurrent_writes_to_one_place_are_reported_at_their_cost() {
     reported::<crdt_core::LwwRegister<u64>>("writes of a register", |register| register.write(stamp, 7u64));
     reported::<LwwMap<u64, u64>>("writes of a key", |map| map.insert(stamp, 1u64, 7u64));
     reported::<RwSet<u64>>("inserts of an element", |set| set.insert(7u64));
-    reported::<crdt_core::DwFlag>("calls of a flag", |flag| flag.enable());
+    reported::<crdt_core::types::flag::DwFlag>("calls of a flag", |flag| flag.enable());
 }
 
 /// To list the values would make each further write cost as much as all of them.

@@ -1,6 +1,6 @@
 //! Runs a replica with a real store, clock and network (feature `drive`).
 //!
-//! A [`Node`] is a [`Replica`](crate::Replica) together with the I/O that it needs. `documents` runs one for each document of a
+//! A [`Node`] is a [`Replica`](crate::sans_io::Replica) together with the I/O that it needs. `documents` runs one for each document of a
 //! user. These modules connect nodes:
 //!
 //! * [`blocking`]: TCP with threads of the standard library, without an async runtime;
@@ -8,7 +8,10 @@
 #![cfg_attr(feature = "websocket", doc = "* [`websocket`]: WebSockets, for browsers;")]
 //! * [`hint`]: any channel that broadcasts, as a shortcut beside links;
 #![cfg_attr(feature = "engine", doc = "* [`engine`]: the log of a message system, such as NATS JetStream;")]
-#![cfg_attr(feature = "relay", doc = "* [`relay`]: a server for many documents, and the program `crdt-relay`.")]
+#![cfg_attr(
+    feature = "relay",
+    doc = "* [`relay`](crate::relay): a server for many documents, and the program `crdt-relay`."
+)]
 //!
 //! # Overload
 //!
@@ -47,7 +50,7 @@
 //! | `crdt_sync_behind_seconds` | gauge, seconds | none; [`Health::behind`](crate::Health::behind), or 0 while that is unknown |
 //! | `crdt_sync_lag_dots` | gauge | none; edits made here that the slowest peer has not acknowledged |
 //! | `crdt_sync_lag_seconds` | histogram, seconds | none; how far the data may be behind that of the voters. It needs [`keep_fresh`](crate::Config::keep_fresh) |
-//! | `crdt_sync_violations` | counter | `kind`: diverged, equivocation, identity_lost, rolled_back; see [`Violations`](crate::Violations) |
+//! | `crdt_sync_violations` | counter | `kind`: diverged, equivocation, identity_lost, rolled_back; see [`Violations`](crate::monitoring::Violations) |
 //!
 //! # Log
 //!
@@ -79,8 +82,6 @@ pub mod sequencer;
 
 pub use self::core::Data;
 pub use self::core::later::Later;
-#[cfg(feature = "sim")]
-pub use self::core::wall::skew_wall_clock;
 pub use self::core::workers::Workers;
 #[cfg(feature = "tcp")]
 pub use self::net::tcp;
@@ -100,8 +101,5 @@ pub use self::node::rights::RightsError;
 pub use self::node::session::{Session, WriteError};
 pub use self::node::voters::ChangeError;
 pub use self::node::{Closing, Node, Pending, Subscription};
-#[cfg(feature = "relay")]
-#[doc(no_inline)]
-pub use crate::relay;
 pub use crate::replica::ReplicaStatus;
 pub use crate::types::{ErrorKind, NodeError};

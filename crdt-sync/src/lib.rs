@@ -69,7 +69,7 @@
 //!   empty store that peers fill.
 //! * A restored store takes a new id. `docs/internals/restores.md` names the restores that it cannot detect: those can lose edits.
 //! * Input from peers never causes a panic, and uses bounded memory apart from the data itself, which a
-//!   [quota](Replica::set_quota) can bound. Members of a scope are trusted not to forge each
+//!   [quota](sans_io::Replica::set_quota) can bound. Members of a scope are trusted not to forge each
 //!   other's dots.
 //!
 #![cfg_attr(feature = "documents", doc = "[app]: app")]
@@ -87,7 +87,7 @@
 macro_rules! faulty {
     ($config:expr, $fault:ident) => {{
         #[cfg(any(test, feature = "sim"))]
-        let on = $config.faults.has(crate::Fault::$fault);
+        let on = $config.faults.has(crate::types::Fault::$fault);
         #[cfg(not(any(test, feature = "sim")))]
         let on = {
             let _ = &$config;
@@ -101,21 +101,21 @@ macro_rules! faulty {
 pub mod app;
 #[cfg(feature = "drive")]
 pub mod drive;
+#[doc(hidden)]
+pub mod internal;
 mod model;
 #[cfg(feature = "drive")]
 mod platform;
 #[cfg(feature = "relay")]
 pub mod relay;
-#[doc(hidden)]
-pub mod repair;
+mod repair;
 mod replica;
 pub mod sans_io;
 #[cfg(feature = "drive")]
 pub mod service;
 #[cfg(feature = "sim")]
 pub mod sim;
-#[doc(hidden)]
-pub mod sketch;
+mod sketch;
 mod storage;
 #[cfg(feature = "redb")]
 mod stores;
@@ -128,35 +128,15 @@ pub use crdt_core;
 #[cfg(feature = "metrics")]
 pub use metrics;
 
-// A released import. Add no name to it: that name could clash with one from another glob import.
-#[cfg(feature = "documents")]
-#[doc(hidden)]
-pub mod prelude {
-    #[doc(no_inline)]
-    pub use crate::drive::documents::{
-        Doc, DocEvent, DocEvents, DocSnapshot, Documents, Origin, Removal, Status, Versions, seed,
-    };
-    #[doc(no_inline)]
-    pub use crate::drive::{Error, ErrorKind, Presence, websocket::Endpoint};
-    #[doc(no_inline)]
-    pub use crate::{Ack, Level};
-}
-
 /// Who may join a scope and write to it, and why a peer or an edit was refused; see [`Config::authorise`].
 pub mod access {
     pub use crate::types::{Applicant, Authorise, OverQuota, RefuseReason, Role};
 }
 
-/// What reads, acknowledgements and sessions have achieved, and the errors of [`Level`], [`Token`] and [`Voters`].
+/// What reads, acknowledgements and sessions have achieved, and the errors of [`Level`] and [`Voters`].
 pub mod consistency {
     pub use crate::strong::Electorate;
-    pub use crate::types::{Achieved, Guarantees, LevelError, Receipt, SealError, TokenError, VotersError};
-}
-
-/// Faults that a test switches on, to see that the checks of [`sim`] find them (feature `sim`).
-#[cfg(feature = "sim")]
-pub mod faults {
-    pub use crate::types::{Fault, Faults};
+    pub use crate::types::{Achieved, Guarantees, LevelError, Receipt, SealError, VotersError};
 }
 
 /// The change feed: every change, kept in the store until a consumer has it (feature `feed`).
@@ -182,48 +162,10 @@ pub mod store {
 
 // The names that the first page shows.
 pub use replica::Health;
-#[doc(hidden)]
-pub use replica::Tentative;
 pub use storage::MemoryStorage;
 #[cfg(feature = "redb")]
 pub use stores::redb::RedbStorage;
-pub use types::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, Voters};
-
-// Released paths of names that the docs show in a module.
-#[cfg(feature = "feed")]
-#[doc(hidden)]
-pub use storage::{Feed, FeedCursor, FeedEntry, FeedError};
-#[cfg(feature = "redb")]
-#[doc(hidden)]
-pub use stores::redb::Rescued;
-#[cfg(any(test, feature = "sim"))]
-#[doc(hidden)]
-pub use types::{Fault, Faults};
-#[doc(hidden)]
-pub use {
-    replica::{Replica, Session, SessionError, Standing, Transmit, Unsent, VotersHealth},
-    storage::{Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, Meta, Persist, Snapshot, Stage, Storage},
-    strong::Electorate,
-    types::{
-        Achieved, Applicant, Authorise, Call, EditError, FrameError, Guarantees, LevelError, LinkKind, Now, OpenError,
-        Opening, Outcome, OverQuota, Own, PeerId, Receipt, RefuseReason, RepairTier, Role, SealError, Steady,
-        StorageError, StorageFault, Ticket, TokenError, Transfer, VotersError, Wall,
-    },
-    wire::{DeltaCodec, ParcelError, Stats, Tier, Traffic, Violations},
-};
-
-// The messages of the protocol.
-#[doc(hidden)]
-pub use types::{Ballot, Open, Plan};
-#[cfg(feature = "drive")]
-#[doc(hidden)]
-pub use wire::GroupMessage;
-#[doc(hidden)]
-pub use wire::{
-    Announcement, Answer, Ask, AskRights, CancelReason, Cell, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
-    Message, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, SummaryOf, TransferMessage, Verdict,
-    has_check, with_check,
-};
+pub use types::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, TokenError, Voters};
 
 #[path = "../../crdt-core/tests/growth/instructions.rs"]
 #[cfg(test)]

@@ -22,8 +22,11 @@ mod state;
 use core::marker::PhantomData;
 use core::panic::RefUnwindSafe;
 
-use crdt_core::codec::{Canonical, DecodeLimits, Decoder};
-use crdt_core::{Causal, Checkpoint, DecodeError, Delta, DotSet, DotStore, Kind};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{Canonical, DecodeLimits, Decoder, Kind};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Checkpoint;
+use crdt_core::{Causal, DecodeError, Delta};
 
 pub(crate) use self::checkpoint::CheckpointOps;
 pub(crate) use self::delta::{DeltaOf, DeltaOps, take_delta};

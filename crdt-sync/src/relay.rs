@@ -63,7 +63,7 @@ macro_rules! error { ($($all:tt)*) => { tracing::error!(target: $crate::relay::b
 mod auth;
 mod base;
 mod cluster;
-mod config;
+pub(crate) mod config;
 mod connection;
 mod documents;
 mod http;
@@ -82,11 +82,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_rustls::TlsAcceptor;
 
 pub use self::cluster::{ClusterHealth, Quorum};
-pub use self::config::{
-    Audience, ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayApi, RelayConfig, RelayConfigError,
-    RelayEngine, RelayHook, RelayLimits, RelayLog, RelayPeer, RelayPostgres, RelayTls, RelayVersions, RelayWebhook,
-    SignedTokens, TokenAlgorithm, Tokens,
-};
+pub use self::config::{Audience, RelayApi, RelayConfig, RelayConfigError, RelayVersions};
 pub use self::documents::RelayNode;
 pub use self::documents::open::Guest;
 pub use self::storage::{BackedUp, KeptDocument, Rebuilt, Restored};
@@ -386,7 +382,7 @@ impl Relay {
     ///
     /// # Errors
     /// If too many documents are open or stored, memory is short, or the store of this one can't be opened. With a database, that includes
-    /// [`InUse`](crate::StorageFault::InUse) while another relay has it open; the HTTP API works at every relay.
+    /// [`InUse`](crate::store::StorageFault::InUse) while another relay has it open; the HTTP API works at every relay.
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
         // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
         let _place = self.documents.claim(ScopeId::named(name), Some(name.to_owned()), false).await;

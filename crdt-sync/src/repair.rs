@@ -44,12 +44,13 @@ mod stage;
 mod transfer;
 mod view;
 
-pub use crate::wire::join_frontiers;
+pub(crate) use crate::wire::join_frontiers;
 pub use action::RepairAction;
 pub(crate) use stage::Amount;
-pub use view::{LogIndex, View};
+pub(crate) use view::{LogIndex, View};
 
-use crdt_core::{Dot, DotSet, DotStore};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
 
 use crate::model::{DataType, Model, data_type};
 use crate::types::few::Few;

@@ -47,7 +47,8 @@ pub(crate) use voting::{Alone, Mandate};
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use self::calls::Calls;
 use self::delivery::Delivery;
@@ -103,10 +104,10 @@ pub struct Replica<S: Model> {
     #[cfg(feature = "drive")]
     group: Box<group::Group>,
     conflicts: Option<Box<conflicts::Conflicts>>,
-    outline: crdt_core::Outline,
+    outline: crdt_core::internal::Outline,
     /// The paths that were written to, if somebody follows one.
     #[cfg(feature = "drive")]
-    touched: Option<Vec<crdt_core::Path>>,
+    touched: Option<Vec<crdt_core::changes::Path>>,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,
@@ -208,7 +209,7 @@ impl<S: Model> Replica<S> {
 
     /// Returns the state as the type with which the replica was opened.
     #[cfg(any(feature = "drive", feature = "sim"))]
-    pub(crate) fn data<D: crdt_core::DotStore>(&self) -> &crdt_core::Causal<D>
+    pub(crate) fn data<D: crdt_core::dot_store::DotStore>(&self) -> &crdt_core::Causal<D>
     where
         S: crate::model::Holds<D>,
     {

@@ -13,7 +13,7 @@
 //! soon be equal and hold whatever was acknowledged. The same schedule gives the same run, byte for byte, so a failing
 //! one is printed with its seed, made as small as it will go, and can be run again.
 //!
-//! Put your own store through it: implement [`Enrolled`](crdt_core::laws::store::Enrolled), as for the laws of
+//! Put your own store through it: implement [`Enrolled`](crdt_core::laws::Enrolled), as for the laws of
 //! crdt-core, and search.
 //!
 //! ```
@@ -25,27 +25,24 @@
 //! assert!(tally.reads > 0 && tally.crashes > 0);
 //! ```
 
-mod chance;
-mod disk;
+pub(crate) mod chance;
+pub(crate) mod disk;
 pub mod linear;
 mod net;
 mod node;
 mod oracle;
 mod profile;
-mod sample;
-mod schedule;
+pub(crate) mod sample;
+pub(crate) mod schedule;
 mod step;
 mod tally;
 mod violation;
-mod world;
+pub(crate) mod world;
 
-pub use chance::Chance;
-pub use disk::Marker;
+pub(crate) use chance::Chance;
 pub use net::{Topology, Weather};
 pub use profile::Profile;
-pub use sample::{Household, HouseholdOp};
-pub use schedule::{Counterexample, Outcome, Plan, Schedule, check, hunt, run, run_erased, search, survey};
+pub use schedule::{Counterexample, Outcome, Plan, Schedule, check, run, search};
 pub use step::{Damage, Hostile, Step};
 pub use tally::Tally;
 pub use violation::{Check, Violation};
-pub use world::{Sleeps, Transcript, World};

@@ -8,7 +8,7 @@
 //! ```
 //! use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 //! use crdt_sync::crdt_core::ReplicaId;
-//! use crdt_sync::sketch::{Alphabet, SketchKey, cells_of, peel, subtract};
+//! use crdt_sync::internal::messages::sketch::{Alphabet, SketchKey, cells_of, peel, subtract};
 //!
 //! let id = ReplicaId::from_u128(7);
 //! let mut seen = DotSet::new();
@@ -39,18 +39,18 @@ mod peel;
 pub use alphabet::Alphabet;
 pub use key::SketchKey;
 pub use live::LiveSketch;
-pub use mapping::Mapping;
+pub(crate) use mapping::Mapping;
 pub use peel::peel;
 
 use core::ops::Range;
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use crate::wire::Cell;
 
 /// Bytes of one cell on the wire: its symbol, four bytes of check, one of count.
 #[must_use]
-pub const fn cell_bytes(wide: bool) -> usize {
+pub(crate) const fn cell_bytes(wide: bool) -> usize {
     if wide { 21 } else { 13 }
 }
 

@@ -1,6 +1,6 @@
 //! Storage: what a replica writes to its store, and what it reads back.
 //!
-//! A [`Replica`](crate::Replica) never touches a disk itself. It emits [`Persist`]; a driver commits the [`Batch`] and
+//! A [`Replica`](crate::sans_io::Replica) never touches a disk itself. It emits [`Persist`]; a driver commits the [`Batch`] and
 //! then calls `durable`. Messages that contain an edit wait for that.
 
 #[cfg(feature = "feed")]
@@ -16,13 +16,14 @@ pub use memory::MemoryStorage;
 
 use std::path::Path;
 
-use crdt_core::small::{BTreeMap, xxh3_64};
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::{BTreeMap, xxh3_64};
 
 use crate::storage::rows::dots_of;
 use crate::types::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};
 
-/// A batch to commit. Afterwards, call [`Replica::durable`](crate::Replica::durable) with its ticket.
+/// A batch to commit. Afterwards, call [`Replica::durable`](crate::sans_io::Replica::durable) with its ticket.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Persist {
     /// The number of this commit. Commit batches in this order. Several may share one flush.
@@ -32,7 +33,7 @@ pub struct Persist {
 }
 
 /// A request for records of the log that are no longer in memory. Answer it with
-/// [`Replica::fetched`](crate::Replica::fetched).
+/// [`Replica::fetched`](crate::sans_io::Replica::fetched).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Fetch {
     /// The number of the request, to pass back with the answer.

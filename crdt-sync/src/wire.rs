@@ -19,10 +19,8 @@ mod transfer;
 pub use announcement::Announcement;
 #[cfg(feature = "drive")]
 pub(crate) use entry::Entry;
-#[doc(hidden)]
-pub use frame::has_check;
-pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
-pub use frontier::join_frontiers;
+pub use frame::{DeltaCodec, FrameReader, FrameWriter, has_check, with_check};
+pub(crate) use frontier::join_frontiers;
 pub(crate) use frontier::{join_into, last_dots};
 #[cfg(feature = "drive")]
 pub use group::GroupMessage;

@@ -4,10 +4,10 @@
 use std::error::Error;
 use std::io::{self, Write as _};
 
-use crdt_core::plain;
+use crdt_core::types::map::LwwMap;
 use crdt_core::{
-    Causal, Counter, EwFlag, Json, List, LwwMap, LwwRegister, OrMap, OrSet, ReplicaId, Text, Timestamp, Tree, Value,
-    WholeJson, WholeMap, Writer,
+    Causal, Counter, EwFlag, Json, List, LwwRegister, OrMap, OrSet, ReplicaId, Text, Timestamp, Tree, Value, WholeJson,
+    WholeMap, Writer, plain,
 };
 
 crdt_core::fields! {

@@ -8,7 +8,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crdt_core::{Canonical, Fields, Value};
+use crdt_core::Value;
+use crdt_core::codec::Canonical;
+use crdt_core::values::Fields;
 
 fn main() {
     let mut arguments = std::env::args().skip(1).map(|argument| argument.parse::<u64>().expect("SEED STEPS"));
@@ -232,7 +234,7 @@ impl History {
             0 => Value::Int(i128::from(n) - 2),
             1 => Value::Text(format!("wort-{n}")),
             2 => Value::Text("ä".repeat(n as usize)),
-            3 => Value::Float(crdt_core::Float::new(n as f64 / 3.0).expect("a finite number")),
+            3 => Value::Float(crdt_core::values::Float::new(n as f64 / 3.0).expect("a finite number")),
             4 => Value::List(vec![Value::Null, Value::Bool(n > 2), Value::Bytes(vec![n as u8; 3])]),
             _ => {
                 Value::Record(Fields::new([("a", Value::Int(1)), ("b", Value::Int(i128::from(n)))]).expect("two names"))

@@ -7,8 +7,11 @@
 //! The writers of imported data are counted, too, as their edits may exist only here. Each has a second entry, under the
 //! complement of its id. To older versions that is a writer without edits, so stores and tabs need no new format for it.
 
-use crdt_sync::Replica;
-use crdt_sync::crdt_core::{COUNTER_MAX, Document, DotSet, Migration, ReplicaId};
+use crdt_sync::crdt_core::clocks::DotSet;
+use crdt_sync::crdt_core::internal::COUNTER_MAX;
+use crdt_sync::crdt_core::migrations::Migration;
+use crdt_sync::crdt_core::{Document, ReplicaId};
+use crdt_sync::sans_io::Replica;
 
 use crate::code::Code;
 use crate::convert::{In, Out};

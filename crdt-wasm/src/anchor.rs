@@ -1,6 +1,8 @@
 //! Anchors in a text, at positions as JavaScript counts them.
 
-use crdt_sync::crdt_core::{Anchor, Canonical as _, Kind, Node, Side, Text};
+use crdt_sync::crdt_core::codec::{Canonical as _, Kind};
+use crdt_sync::crdt_core::types::{Anchor, Side};
+use crdt_sync::crdt_core::{Node, Text};
 
 use crate::code::Code;
 use crate::convert;

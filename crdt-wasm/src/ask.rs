@@ -9,8 +9,11 @@
 
 use core::time::Duration;
 
-use crdt_sync::crdt_core::{Dot, DotSet, Node, ReplicaId};
-use crdt_sync::{Achieved, Ack, Call, Config, Guarantees, Level, Outcome, Session, Steady, Token, Voters};
+use crdt_sync::consistency::{Achieved, Guarantees};
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::crdt_core::{Node, ReplicaId};
+use crdt_sync::sans_io::{Call, Outcome, Session, Steady};
+use crdt_sync::{Ack, Config, Level, Token, Voters};
 
 use crate::code::Code;
 use crate::convert::{self, In, Out};

@@ -9,8 +9,13 @@
 //! *plan* cuts a patch into *runs* of writes, at each rich text and where another history may take over. Mostly there
 //! is one run, which the call that plans it also writes.
 
-use crdt_sync::crdt_core::plain::{self, Loss, Patch, Shape, Stored, Sweep, View, Write, Writing};
-use crdt_sync::crdt_core::{Dot, Element as _, Kind, Path, Step, Timestamp, Value};
+use crdt_sync::crdt_core::changes::{Path, Step};
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::internal::{self, Loss, Patch, Stored, Sweep, View, Write, Writing};
+use crdt_sync::crdt_core::plain::Shape;
+use crdt_sync::crdt_core::values::Element as _;
+use crdt_sync::crdt_core::{Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::batch::Removes;
@@ -56,8 +61,8 @@ impl Plan {
             check_amount(&op)?;
 
             // JavaScript handles rich texts and dropped values itself, so these belong to no run.
-            if let plain::Op::Foreign(..) | plain::Op::Dropped(..) = op {
-                has_rich_text_after |= matches!(op, plain::Op::Foreign(..));
+            if let internal::Op::Foreign(..) | internal::Op::Dropped(..) = op {
+                has_rich_text_after |= matches!(op, internal::Op::Foreign(..));
                 plan.has_rich_text |= has_rich_text_after;
                 out.planned(&path, &|out| out.op(&op));
                 continue;
@@ -95,14 +100,14 @@ impl Plan {
 }
 
 /// Refuses an addition to a counter whose amount JavaScript cannot hold exactly in its 53 bits.
-fn check_amount(op: &plain::Op) -> Result<(), Code> {
-    if let plain::Op::Add(by) = op { convert::integer(*by as f64).map(drop) } else { Ok(()) }
+fn check_amount(op: &internal::Op) -> Result<(), Code> {
+    if let internal::Op::Add(by) = op { convert::integer(*by as f64).map(drop) } else { Ok(()) }
 }
 
 /// Returns whether a patch can be applied without a plan: it has writes, and leaves no rich text or dropped value to
 /// JavaScript.
 pub(crate) fn is_one_run(patch: &Patch) -> bool {
-    let is_left = |(_, op): &Write| matches!(op, plain::Op::Foreign(..) | plain::Op::Dropped(..));
+    let is_left = |(_, op): &Write| matches!(op, internal::Op::Foreign(..) | internal::Op::Dropped(..));
     !patch.writes.is_empty() && !patch.writes.iter().any(is_left)
 }
 
@@ -151,20 +156,26 @@ pub(crate) fn is_in_json(root: &Shape, path: &[Step]) -> bool {
 
 /// Returns whether an operation may remove data without writing any. It needs an edit to itself: it is reported
 /// separately, and takes a dot of its own if it writes nothing.
-fn may_only_remove(op: &plain::Op) -> bool {
+fn may_only_remove(op: &internal::Op) -> bool {
     match op {
-        plain::Op::Splice(splices) => splices.iter().all(|splice| splice.text.is_empty()),
+        internal::Op::Splice(splices) => splices.iter().all(|splice| splice.text.is_empty()),
         op => {
-            matches!(op, plain::Op::Remove(_) | plain::Op::Move(..) | plain::Op::Write(None) | plain::Op::Flag(false))
+            matches!(
+                op,
+                internal::Op::Remove(_)
+                    | internal::Op::Move(..)
+                    | internal::Op::Write(None)
+                    | internal::Op::Flag(false)
+            )
         }
     }
 }
 
 /// Classifies what an operation removes from its container, which decides the order of its changes in the report.
-fn removes_of(op: &plain::Op, container: &Shape) -> Removes {
+fn removes_of(op: &internal::Op, container: &Shape) -> Removes {
     match (op, container.kind()) {
-        (plain::Op::Remove(_), Some(Kind::Tree)) => Removes::Nodes,
-        (plain::Op::Remove(_), Some(Kind::List | Kind::OrMap)) => Removes::Data,
+        (internal::Op::Remove(_), Some(Kind::Tree)) => Removes::Nodes,
+        (internal::Op::Remove(_), Some(Kind::List | Kind::OrMap)) => Removes::Data,
         _ => Removes::Nothing,
     }
 }
@@ -175,10 +186,12 @@ fn bytes_of((path, op): &Write) -> usize {
     let of_value = |value: &Value| value.weigh(usize::MAX).unwrap_or(EDIT_BYTES);
     let of_step = |step: &Step| if let Step::Key(key) = step { of_value(key) } else { 0 };
     let of_op = match op {
-        plain::Op::Write(Some(value)) | plain::Op::Insert(value) | plain::Op::Create(.., value) => of_value(value),
-        plain::Op::Put(step, value) => of_step(step) + of_value(value),
-        plain::Op::Tuple(numbers) => numbers.len() * WRITE_BYTES,
-        plain::Op::Splice(splices) => splices.iter().map(|splice| splice.text.len()).sum(),
+        internal::Op::Write(Some(value)) | internal::Op::Insert(value) | internal::Op::Create(.., value) => {
+            of_value(value)
+        }
+        internal::Op::Put(step, value) => of_step(step) + of_value(value),
+        internal::Op::Tuple(numbers) => numbers.len() * WRITE_BYTES,
+        internal::Op::Splice(splices) => splices.iter().map(|splice| splice.text.len()).sum(),
         _ => 0,
     };
     WRITE_BYTES + of_op + path.iter().map(of_step).sum::<usize>()
@@ -241,7 +254,7 @@ impl Doc {
             // A write is a pair of a path (`.0`) and an operation (`.1`).
             let (shape, steps_outside_json) = shape_at(field, &write.0)?;
             let is_in_new_item = write.0[..steps_outside_json].iter().any(is_new);
-            let has_rows = matches!(write.1, plain::Op::Rows(..) | plain::Op::Fill(_));
+            let has_rows = matches!(write.1, internal::Op::Rows(..) | internal::Op::Fill(_));
             let is_existing_json = shape.is_json() && !is_in_new_item;
             let is_alone = is_existing_json || !is_in_new_item && may_only_remove(&write.1);
             let write_bytes = bytes_of(&write);
@@ -312,7 +325,7 @@ impl Doc {
     fn spell_keys(&self, (path, op): &mut Write, steps: usize) {
         let is_outside_json = steps == path.len();
         let removed_key = match op {
-            plain::Op::Remove(step) if is_outside_json => Some(step),
+            internal::Op::Remove(step) if is_outside_json => Some(step),
             _ => None,
         };
         let mut outside_json: Vec<_> = path[..steps].iter_mut().chain(removed_key).peekable().collect();
@@ -343,7 +356,7 @@ impl Doc {
 
         // Only before the edit can it be seen whether a removal finds a value.
         let is_there = |last| write.0.iter().chain([last]).try_fold(field, |at, step| at.below(step)).is_some();
-        let removes = matches!(&write.1, plain::Op::Remove(step) if is_there(step));
+        let removes = matches!(&write.1, internal::Op::Remove(step) if is_there(step));
 
         // The edit stores the step to what it wrote in `last_step`, such as the id of a new item.
         let writing = Writing::new(&shape, &write, stamp, Sweep::Nested);

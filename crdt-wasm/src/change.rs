@@ -5,7 +5,8 @@
 //!
 //! A *handle* is the number by which JavaScript names a place. A path is sent as a handle and the steps below it.
 
-use crdt_sync::crdt_core::{Change, Kind, Observed, Path, Step};
+use crdt_sync::crdt_core::changes::{Change, Observed, Path, Step};
+use crdt_sync::crdt_core::codec::Kind;
 
 use crate::convert::Out;
 use crate::handle::Handles;

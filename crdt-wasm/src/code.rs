@@ -1,7 +1,10 @@
 //! Why something was refused, as a number.
 
-use crdt_sync::crdt_core::{self, DecodeError, DecodeErrorKind};
-use crdt_sync::{FrameError, LevelError, OpenError, TokenError};
+use crdt_sync::consistency::LevelError;
+use crdt_sync::crdt_core::DecodeError;
+use crdt_sync::crdt_core::codec::DecodeErrorKind;
+use crdt_sync::sans_io::{FrameError, OpenError};
+use crdt_sync::{TokenError, crdt_core};
 
 pub(crate) use crate::tables::Code;
 
@@ -47,13 +50,13 @@ impl From<FrameError> for Code {
     }
 }
 
-impl From<crdt_sync::EditError> for Code {
-    fn from(error: crdt_sync::EditError) -> Self {
+impl From<crdt_sync::sans_io::EditError> for Code {
+    fn from(error: crdt_sync::sans_io::EditError) -> Self {
         match error {
-            crdt_sync::EditError::Failed => Self::Storage,
-            crdt_sync::EditError::Forbidden => Self::Unauthorized,
-            crdt_sync::EditError::TooLarge => Self::TooLarge,
-            crdt_sync::EditError::OutOfBounds { .. } => Self::OutOfRange,
+            crdt_sync::sans_io::EditError::Failed => Self::Storage,
+            crdt_sync::sans_io::EditError::Forbidden => Self::Unauthorized,
+            crdt_sync::sans_io::EditError::TooLarge => Self::TooLarge,
+            crdt_sync::sans_io::EditError::OutOfBounds { .. } => Self::OutOfRange,
             _ => Self::Unavailable,
         }
     }

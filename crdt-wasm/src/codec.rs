@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use crdt_sync::DeltaCodec;
+use crdt_sync::sans_io::DeltaCodec;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;

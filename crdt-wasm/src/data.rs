@@ -7,9 +7,12 @@
 //! - A *plan* has the edits that lead to some new data. Its *base* is the data that the caller started from. JavaScript
 //!   numbers the rich texts in both, and writes them itself.
 
-use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids, short_value};
-use crdt_sync::crdt_core::plain::{Keys, Op, Pairing, Shape, Snapshot, Type, packed_id};
-use crdt_sync::crdt_core::{Dot, Kind, Path, Step, Value};
+use crdt_sync::crdt_core::Value;
+use crdt_sync::crdt_core::changes::{Path, Step};
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids, Kind};
+use crdt_sync::crdt_core::internal::{Op, Pairing, packed_id, short_value};
+use crdt_sync::crdt_core::plain::{Keys, Shape, Snapshot, Type};
 
 use crate::change::write_step;
 use crate::code::Code;

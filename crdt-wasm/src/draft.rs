@@ -5,8 +5,9 @@
 //!
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
-use crdt_sync::Call;
-use crdt_sync::crdt_core::{Delta, Document, Draft, ReplicaId, Report, Reporting};
+use crdt_sync::crdt_core::internal::{Draft, Report, Reporting};
+use crdt_sync::crdt_core::{Delta, Document, ReplicaId};
+use crdt_sync::sans_io::Call;
 
 use crate::code::Code;
 use crate::replica::{Doc, Editor};
@@ -84,7 +85,7 @@ impl Doc {
         (*validity)?;
         let edited = match draft.edit_reporting(wanted, |root| edit(root, &self.handles)) {
             Ok((done, changed, report)) => done.map(|()| (changed, report)),
-            Err(error) => Err(crdt_sync::EditError::from(error).into()),
+            Err(error) => Err(crdt_sync::sans_io::EditError::from(error).into()),
         };
         *validity = edited.as_ref().map(drop).map_err(|code| *code);
         edited

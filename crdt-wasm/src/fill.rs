@@ -15,11 +15,16 @@
 
 use std::rc::Rc;
 
-use crdt_sync::crdt_core::plain::{Op, Patch, Rows, Shape, Stored, Sweep, Tag, Type, View, Write, Writing};
-use crdt_sync::crdt_core::{
-    Causal, Change, Document, Dot, DotStore as _, EditError, EditOptions, Kind, Observed, Outline, Parent, Path,
-    Report, Reporting, Step, Timestamp, Writer,
+use crdt_sync::crdt_core::changes::{Change, Observed, Path, Step};
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::dot_store::DotStore as _;
+use crdt_sync::crdt_core::internal::{
+    EditOptions, Op, Outline, Patch, Report, Reporting, Rows, Stored, Sweep, Tag, View, Write, Writing,
 };
+use crdt_sync::crdt_core::plain::{Shape, Type};
+use crdt_sync::crdt_core::types::tree::Parent;
+use crdt_sync::crdt_core::{Causal, Document, EditError, Timestamp, Writer};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::assign::{is_in_json, shape_at};

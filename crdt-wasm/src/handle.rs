@@ -4,9 +4,12 @@
 //! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it. A list or map is
 //! *whole* if each of its items is removed as a whole, with all edits inside.
 
+use crdt_sync::crdt_core::Value;
+use crdt_sync::crdt_core::changes::{Path, Step};
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::{Canonical, Kind};
+use crdt_sync::crdt_core::internal::small::BTreeMap;
 use crdt_sync::crdt_core::plain::{Shape, Type};
-use crdt_sync::crdt_core::small::BTreeMap;
-use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
 
 use crate::code::Code;
 use crate::convert::Out;

@@ -3,8 +3,11 @@
 //! A *conflict* is an edit that has lost against a concurrent one, so that its data is hidden. It comes with an encoded
 //! *edit*, which can write that data again. The *watch* reports new conflicts as events.
 
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::conflicts::{Conflict, ConflictWatch};
+use crdt_sync::crdt_core::migrations::Migration;
 use crdt_sync::crdt_core::plain::{Shape, Type};
-use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Migration, Value};
+use crdt_sync::crdt_core::{Document, Edit, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::convert::{In, Out};

@@ -5,7 +5,9 @@
 //!
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
-use crdt_sync::crdt_core::{Document, History, Joins, Overwrite, RecordedOverwrite, Recording, Rewrite};
+use crdt_sync::crdt_core::Document;
+use crdt_sync::crdt_core::internal::{Joins, Overwrite, RecordedOverwrite, Recording, Rewrite};
+use crdt_sync::crdt_core::undo::History;
 
 use crate::change;
 use crate::code::Code;

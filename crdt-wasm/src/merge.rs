@@ -17,9 +17,12 @@
 
 use std::borrow::Cow;
 
-use crdt_sync::crdt_core::codec::{Checked, DecodeLimits};
-use crdt_sync::crdt_core::{Causal, Delta, Document, DotSet};
-use crdt_sync::{Event, LinkKind, PeerId};
+use crdt_sync::Event;
+use crdt_sync::crdt_core::clocks::DotSet;
+use crdt_sync::crdt_core::codec::DecodeLimits;
+use crdt_sync::crdt_core::internal::Checked;
+use crdt_sync::crdt_core::{Causal, Delta, Document};
+use crdt_sync::sans_io::{LinkKind, PeerId};
 
 use crate::code::Code;
 use crate::convert::{In, Out};

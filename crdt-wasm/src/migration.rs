@@ -1,6 +1,7 @@
 //! The functions of the seam for migrations. JavaScript makes the new data, and crdt-core decides all else.
 
-use crdt_sync::crdt_core::{Migration, Migrator, Need, OldFieldsCache};
+use crdt_sync::crdt_core::internal::{Need, OldFieldsCache};
+use crdt_sync::crdt_core::migrations::{Migration, Migrator};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;

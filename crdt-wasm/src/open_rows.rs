@@ -4,8 +4,12 @@
 //! The first item is made as usual. Its content, and the items that follow it in a list, come in one call before any
 //! other. JavaScript has told the program their ids by then, so it gathers only what nothing can refuse.
 
-use crdt_sync::crdt_core::plain::{Op, Rows, Tag};
-use crdt_sync::crdt_core::{Dot, Element as _, Kind, Parent, Path, Step};
+use crdt_sync::crdt_core::changes::{Path, Step};
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::internal::{Op, Rows, Tag};
+use crdt_sync::crdt_core::types::tree::Parent;
+use crdt_sync::crdt_core::values::Element as _;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::assign::shape_at;

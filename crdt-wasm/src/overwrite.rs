@@ -20,11 +20,12 @@
 use core::ops::Range;
 use std::assert_matches;
 
+use crdt_sync::crdt_core::changes::{Change, Observed, Path, Step};
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 use crdt_sync::crdt_core::codec::{Decoder, Ids};
-use crdt_sync::crdt_core::plain::JsonScalar;
-use crdt_sync::crdt_core::{
-    COUNTER_MAX, Change, Dot, DotSet, Element as _, Node, Observed, Overwrite, Path, Report, Step, Timestamp, Value,
-};
+use crdt_sync::crdt_core::internal::{COUNTER_MAX, JsonScalar, Overwrite, Report};
+use crdt_sync::crdt_core::values::Element as _;
+use crdt_sync::crdt_core::{Node, Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::batch::{BatchReport, Removes, Section, Turn};

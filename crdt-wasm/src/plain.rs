@@ -6,8 +6,12 @@
 //! A *patch* has the planned edits. A *loss* is somebody's edit since the caller's base data, which the patch takes
 //! away. During a commit (`Doc::trial`), the planner may also write the fields that only commits change.
 
-use crdt_sync::crdt_core::plain::{self, Patch, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
-use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
+use crdt_sync::crdt_core::changes::Step;
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::internal::{self, Patch, Planner, Stored, View};
+use crdt_sync::crdt_core::plain::{PlainError, PlainErrorKind, Snapshot, Type};
+use crdt_sync::crdt_core::types::tree::Parent;
+use crdt_sync::crdt_core::{Value, plain};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::assign::{Plan, is_one_run};
@@ -197,7 +201,7 @@ pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Co
         let step = match &name {
             // In JSON, a text that looks like an id may also be a key. It is taken for a key only if its parent is
             // still there, and is an object.
-            Value::Text(text) if at.shape.is_json() => match plain::parse_id(text) {
+            Value::Text(text) if at.shape.is_json() => match internal::parse_id(text) {
                 Some(id) if !is_there || at.kind() != Some(Kind::OrMap) => Step::Item { id, index: None },
                 _ => Step::Key(name),
             },
@@ -231,7 +235,7 @@ fn set_in(planner: &mut Planner, container: View<'_>, names: &[Snapshot], next: 
             set_in(planner, inner, rest, next)
         }
         // Remove a key even if it does not show, as it may still hold edits that arrived after its removal.
-        (_, Some(step), []) if removes => planner.push(container, plain::Op::Remove(step)),
+        (_, Some(step), []) if removes => planner.push(container, internal::Op::Remove(step)),
         (_, Some(step), []) => planner.set_or_add(container, step, next),
         _ if removes => Ok(()),
         (.., []) if container.kind() == Some(Kind::List) && name == container.count().into() => {
@@ -287,13 +291,13 @@ pub fn compare(data: &[u8]) -> Vec<u8> {
                 out.splices(&plain::splices_between(&old, &new))
             }
             (Snapshot::List(old, _), Snapshot::List(new, _)) => {
-                plain::sources(&old, &new).into_iter().for_each(|was| out.index(was))
+                internal::sources(&old, &new).into_iter().for_each(|was| out.index(was))
             }
             (Snapshot::List(numbers, _), _) => {
                 let number = |it: &Snapshot| {
                     if let Snapshot::Scalar(Value::Int(int)) = it { (*int).try_into().ok() } else { None }
                 };
-                plain::rising(&numbers.iter().map(number).collect::<Vec<_>>())
+                internal::rising(&numbers.iter().map(number).collect::<Vec<_>>())
                     .into_iter()
                     .for_each(|stays| out.u8(stays.into()));
             }

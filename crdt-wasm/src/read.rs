@@ -2,7 +2,10 @@
 //!
 //! A *way* is the chain of handles that leads to the place, each with a name and a kind.
 
-use crdt_sync::crdt_core::{Document, DocumentList, DocumentMap, DocumentTree, Kind, Node, ReplicaId, Value};
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::types::record::{DocumentList, DocumentMap};
+use crdt_sync::crdt_core::types::tree::DocumentTree;
+use crdt_sync::crdt_core::{Document, Node, ReplicaId, Value};
 
 use crate::code::Code;
 use crate::convert::Out;

@@ -5,9 +5,12 @@
 
 use core::ops::Range;
 
-use crdt_sync::crdt_core::small::{BTreeMap, hash_of};
-use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId, Rewrite};
-use crdt_sync::crdt_core::{Anchor, Canonical as _, Edit, Kind, Node, RichText, Side};
+use crdt_sync::crdt_core::codec::{Canonical as _, Kind};
+use crdt_sync::crdt_core::internal::StyleRewrite as Rewrite;
+use crdt_sync::crdt_core::internal::small::{BTreeMap, hash_of};
+use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId};
+use crdt_sync::crdt_core::types::{Anchor, Side};
+use crdt_sync::crdt_core::{Edit, Node, RichText};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;

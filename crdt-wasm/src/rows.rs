@@ -30,8 +30,12 @@
 
 use core::ops::Range;
 
-use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
-use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, Stage, Unsent, with_check};
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::crdt_core::{Causal, Delta, Document, Merge, ReplicaId};
+use crdt_sync::internal::{Payload, Record, with_check};
+use crdt_sync::sans_io::{Persist, Replica, Unsent};
+use crdt_sync::store::{Loaded, Meta, Stage};
+use crdt_sync::{Limits, ScopeId};
 
 use crate::acks::Acks;
 use crate::code::Code;
@@ -619,7 +623,7 @@ fn verified(value: &[u8]) -> Result<&[u8], Code> {
     match value {
         [FORMAT, ..] => Ok(value),
         [_, row @ .., _, _, _, _] if checked(row) == value => Ok(row),
-        _ if crdt_sync::has_check(value) => Err(Code::UnsupportedFormat),
+        _ if crdt_sync::internal::has_check(value) => Err(Code::UnsupportedFormat),
         _ => Err(Code::BadBytes),
     }
 }

@@ -3,8 +3,9 @@
 //! While a *savepoint* is open, edits change the state and the report of the batch. Records, the store and undo
 //! histories get them only when the outermost one ends. So a rollback need not take anything out of those.
 
-use crdt_sync::Tentative;
-use crdt_sync::crdt_core::{Document, HybridClock, Report};
+use crdt_sync::crdt_core::internal::Report;
+use crdt_sync::crdt_core::{Document, HybridClock};
+use crdt_sync::internal::Tentative;
 
 use crate::batch::Mark;
 use crate::code::Code;

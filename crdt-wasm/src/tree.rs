@@ -1,6 +1,9 @@
 //! Trees, with their functions of the seam.
 
-use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent};
+use crdt_sync::crdt_core::Edit;
+use crdt_sync::crdt_core::clocks::Dot;
+use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::types::tree::{DocumentTree, Parent};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;

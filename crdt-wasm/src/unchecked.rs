@@ -1,6 +1,6 @@
 //! Deltas of the first release: pushes that end without a check. Applications keep them, in logs and queues of their own.
 
-use crdt_sync::{has_check, with_check};
+use crdt_sync::internal::{has_check, with_check};
 
 /// The version of frames, and the kind of a push.
 const PUSH: [u8; 2] = [1, 2];

@@ -7,8 +7,10 @@
 //!
 //! A *clash* is such a pair of different edits under one dot. An edit is *confirmed* once a permanent replica has it.
 
-use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, ReplicaId};
-use crdt_sync::{Batch, Replica, Unsent};
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::crdt_core::{Delta, Document, ReplicaId};
+use crdt_sync::sans_io::{Replica, Unsent};
+use crdt_sync::store::Batch;
 
 use crate::acks::Acks;
 

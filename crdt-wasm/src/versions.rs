@@ -5,11 +5,11 @@
 //!
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
-use crdt_sync::crdt_core::codec::DecodeLimits;
-use crdt_sync::crdt_core::{
-    Archive, Authors, Causal, Change, Delta, Document, Dot, DotSet, Edit, EditError, GSet, Kind, Merge as _, Node,
-    ReplicaId, Retention, Value,
-};
+use crdt_sync::crdt_core::archive::{Archive, Authors, Retention};
+use crdt_sync::crdt_core::changes::Change;
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::crdt_core::codec::{DecodeLimits, Kind};
+use crdt_sync::crdt_core::{Causal, Delta, Document, Edit, EditError, GSet, Merge as _, Node, ReplicaId, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;

@@ -13,8 +13,10 @@
 //! A reader leaves out the latest visits one by one, until the rest is just what one of them started from. The last dots of those
 //! visits cover everything. To all other code, and to older releases, such an id is as random as any.
 
-use crdt_sync::crdt_core::small::Sort as _;
-use crdt_sync::crdt_core::{COUNTER_MAX, Dot, DotSet, ReplicaId};
+use crdt_sync::crdt_core::ReplicaId;
+use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::crdt_core::internal::COUNTER_MAX;
+use crdt_sync::crdt_core::internal::small::Sort as _;
 
 const RANDOM_BITS: u32 = 72;
 

@@ -7,8 +7,10 @@
 //! way := (step type u8 · kind u32 · key bytes)*      kind and key as `pass` takes them
 //! ```
 
+use crdt_sync::crdt_core::changes::{Path, Step};
+use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::types::record::{Name, Nodes};
-use crdt_sync::crdt_core::{Kind, Node, Path, Step, Value};
+use crdt_sync::crdt_core::{Node, Value};
 
 use crate::code::Code;
 use crate::convert::{self, In};

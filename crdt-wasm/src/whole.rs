@@ -1,7 +1,8 @@
 //! Edits and reads maps of *whole* items, where these differ from ordinary ones. A whole item is removed as a
 //! unit, with all edits inside it.
 
-use crdt_sync::crdt_core::{DocumentMap, Edit, Value};
+use crdt_sync::crdt_core::types::record::DocumentMap;
+use crdt_sync::crdt_core::{Edit, Value};
 
 use crate::code::Code;
 use crate::convert::Out;

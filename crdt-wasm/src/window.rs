@@ -8,8 +8,9 @@
 //!
 //! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
-use crdt_sync::crdt_core::DotSet;
-use crdt_sync::{Ack, Call, Outcome};
+use crdt_sync::Ack;
+use crdt_sync::crdt_core::clocks::DotSet;
+use crdt_sync::sans_io::{Call, Outcome};
 
 use crate::replica::Doc;
 

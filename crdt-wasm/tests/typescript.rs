@@ -1,9 +1,12 @@
 //! What a page wrote, read by a Rust program that has a struct of the same shape; the bytes were made by the TypeScript
 //! layer. The other way round, its tests read what Rust structs wrote.
 
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Causal, Counter, Delta, DwFlag, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap,
-    OrSet, PnCounter, ReplicaId, RwSet, Writer,
+    Causal, Counter, Delta, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId,
+    Writer,
 };
 
 crdt_core::fields! {

@@ -8,8 +8,9 @@ mod text;
 
 use std::path::Path;
 
-use crdt_core::DotSet;
-use crdt_sync::{Loaded, RedbStorage, StorageError, StorageFault};
+use crdt_core::clocks::DotSet;
+use crdt_sync::RedbStorage;
+use crdt_sync::store::{Loaded, StorageError, StorageFault};
 use serde_json::{Value as Json, json};
 
 pub use content::content;
@@ -76,7 +77,7 @@ fn report(loaded: &Loaded) -> Result<Json, String> {
         return Err("an empty store: no replica has opened it yet".to_owned());
     };
     let next = meta.last.max(loaded.received.last(meta.replica)) + 1;
-    let bytes = |rows: &[(crdt_core::Dot, Vec<u8>)]| rows.iter().map(|(_, bytes)| bytes.len()).sum::<usize>();
+    let bytes = |rows: &[(crdt_core::clocks::Dot, Vec<u8>)]| rows.iter().map(|(_, bytes)| bytes.len()).sum::<usize>();
     let with_dots =
         |(replica, dots): &(crdt_core::ReplicaId, DotSet)| json!({ "replica": replica.to_string(), "has": runs(dots) });
     Ok(json!({

@@ -5,7 +5,7 @@
 
 use std::error::Error;
 
-use crdt_core::LwwMap;
+use crdt_core::types::map::LwwMap;
 use crdt_sync::Level;
 use crdt_sync::drive::policy::{Policies, Policy, PolicyWriteError, Write};
 use crdt_sync::drive::{Node, ReadError};

@@ -5,7 +5,8 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crdt_core::{Counter, EwFlag, GMap, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Timestamp};
+use crdt_core::types::map::GMap;
+use crdt_core::{Counter, EwFlag, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Timestamp};
 use crdt_examples::scratch::Scratch;
 use crdt_sync::drive::Node;
 use crdt_sync::{Config, RedbStorage, ScopeId};

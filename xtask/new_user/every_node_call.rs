@@ -4,10 +4,12 @@ use std::error::Error;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use crdt_core::prelude::*;
-use crdt_core::{BoundedCounter, DotStore, EditError, ExpiringMap, Red};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{EditError, ExpiringMap};
+use crdt_sync::app::*;
 use crdt_sync::drive::{Leases, Node, blocking, hint, websocket};
-use crdt_sync::prelude::*;
 use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
 
 crdt_core::fields! { struct Office { visits: Counter, stock: BoundedCounter, jobs: Red<Leases>, hits: ExpiringMap<u64, Counter> } }
@@ -29,7 +31,7 @@ fn edits_and_reads(node: &Node<Office>) -> Result<(), Box<dyn Error>> {
     node.try_edit(|_| Ok::<_, EditError>(()))?.wait()?;
     node.commit(WITHIN, |_| Ok::<_, EditError>(())).wait()?;
     node.migrate("second", |_, _| Ok::<_, EditError>(()))?;
-    let migrator = crdt_core::Migrator::new(crdt_core::Migration::named("third"));
+    let migrator = crdt_core::migrations::Migrator::new(crdt_core::migrations::Migration::named("third"));
     node.migrate_with(migrator.clone(), |_, _| Ok::<_, EditError>(()))?;
     node.dismiss_missed(migrator);
     node.read_twice(Level::quorum(), WITHIN, |_| ()).1.wait()?;

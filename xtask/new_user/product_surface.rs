@@ -1,10 +1,17 @@
 //! A first program, written from the documentation alone: every kind of value, edited on two replicas and merged; what
 //! travels; what is refused. It runs to its end, or says which promise was not kept.
 
+use crdt_core::changes::{Observed, Step};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{DecodeErrorKind, decode};
+use crdt_core::lattice::{Max, Min};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Causal, Causality, Counter, Custom, DecodeErrorKind, Delta, Document, Dot, DotSet, DwFlag,
-    EditError, EwFlag, GCounter, GSet, HybridClock, LwwMap, LwwRegister, Max, Merge, Min, MvRegister, Observed, OrMap,
-    OrSet, PnCounter, ReplicaId, RwSet, Step, Timestamp, VersionVector, Writer, decode,
+    Causal, Causality, Counter, Custom, Delta, Document, EditError, EwFlag, GCounter, GSet, HybridClock, LwwRegister,
+    Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Timestamp, VersionVector, Writer,
 };
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chitchat::transport::{Socket, Transport, UdpTransport};
 use chitchat::{Chitchat, ChitchatConfig, ChitchatHandle, ChitchatId, ProtocolVersion};
-use crdt_core::LwwMap;
+use crdt_core::types::map::LwwMap;
 use crdt_sync::drive::Node;
 use crdt_sync::drive::tcp::{self, Members, Membership, Security, Service};
 use crdt_sync::{Config, MemoryStorage, ScopeId};

@@ -3,9 +3,11 @@
 use crate::Who;
 use crate::replica::{Deltas, InsertUnder, NumberSet, Replica, SetEdit, Stored, Write, lent};
 use crate::workload::Random;
+use crdt_core::dot_store::DotStore;
+use crdt_core::values::Element;
 use crdt_core::{
-    Causal, Delta, DotStore, Element, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
-    ReplicaId, Timestamp, VersionVector, Writer,
+    Causal, Delta, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Timestamp,
+    VersionVector, Writer,
 };
 use std::hint::black_box;
 

@@ -3,7 +3,9 @@
 use super::ours::writer;
 use crate::Who;
 use crate::replica::{Replica, Stored, TreeEdit, lent};
-use crdt_core::{Causal, Dot, LwwRegister, Merge, Parent, Tree, Writer};
+use crdt_core::clocks::Dot;
+use crdt_core::types::tree::Parent;
+use crdt_core::{Causal, LwwRegister, Merge, Tree, Writer};
 use loro::{ExportMode, LoroDoc, LoroTree, TreeID, TreeParentId};
 use std::hint::black_box;
 

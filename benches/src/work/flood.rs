@@ -7,7 +7,9 @@
 use crate::contestant::ours;
 use crate::{Job, Row, Who};
 use crdt_core::codec::{Encoder, Ids};
-use crdt_core::{Causal, Counter, Delta, LwwMap, Merge, OrMap, OrSet, RwSet, Timestamp, Writer};
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::{Causal, Counter, Delta, Merge, OrMap, OrSet, Timestamp, Writer};
 
 pub const SIZES: [usize; 2] = [2_000, 40_000];
 
@@ -69,7 +71,11 @@ fn remove(row: &'static Row, count: u64) -> Job {
 }
 
 /// Edits of one replica, none of which has seen another.
-fn concurrent<S: crdt_core::DotStore>(count: u64, gap: u64, edit: impl Fn(u64, &mut S::Cursor<'_>)) -> Causal<S> {
+fn concurrent<S: crdt_core::dot_store::DotStore>(
+    count: u64,
+    gap: u64,
+    edit: impl Fn(u64, &mut S::Cursor<'_>),
+) -> Causal<S> {
     let mut all = Causal::<S>::new();
     for n in 0..count {
         let mut writer = Writer::resume(ours::writer(1).id(), (count - n) * gap);

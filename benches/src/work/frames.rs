@@ -2,10 +2,14 @@
 
 use super::flood::SIZES;
 use crate::{Job, Row, Who};
-use crdt_core::{Causal, Counter, Dot, DotSet, DotStore, OrSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    Config, FrameWriter, LinkKind, Loaded, Message, Now, Open, Own, Payload, PeerId, Record, Replica, ScopeId,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Counter, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{FrameWriter, Message, Open};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{LinkKind, Now, Own, PeerId, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 use std::sync::Arc;
 
 static INCREMENTS: Row =

@@ -7,7 +7,9 @@ use crate::row::{Row, Unit};
 use crate::workload::Random;
 use crate::{Job, Who};
 use crdt_core::{OrSet, ReplicaId};
-use crdt_sync::{Config, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 use std::collections::BTreeMap;
 
 const REPLICAS: usize = 15;
@@ -157,7 +159,7 @@ impl Group {
         }
     }
 
-    fn edit(&mut self, at: usize, f: impl FnOnce(&mut <OrSet<u64> as crdt_core::DotStore>::Cursor<'_>)) {
+    fn edit(&mut self, at: usize, f: impl FnOnce(&mut <OrSet<u64> as crdt_core::dot_store::DotStore>::Cursor<'_>)) {
         let now = self.now();
         self.replicas[at].edit(now, f).expect("room for an edit");
         self.replicas[at].flush(now);
@@ -189,7 +191,9 @@ fn spread(pairs: Vec<(usize, usize)>) -> (f64, f64) {
         }
         (0..30).for_each(|_| drop(group.round()));
     }
-    let of = |count: fn(&crdt_sync::Stats) -> u64| group.replicas.iter().map(|one| count(&one.stats())).sum::<u64>();
+    let of = |count: fn(&crdt_sync::monitoring::Stats) -> u64| {
+        group.replicas.iter().map(|one| count(&one.stats())).sum::<u64>()
+    };
     let (fresh, repeated) = (of(|stats| stats.records_fresh), of(|stats| stats.records_repeated));
     (f64::from(slowest), (fresh + repeated) as f64 / fresh as f64)
 }

@@ -5,7 +5,8 @@ use crate::workload::names;
 use crate::{Job, Who};
 use crdt_core::OrSet;
 use crdt_sync::drive::Node;
-use crdt_sync::{Config, RedbStorage, ScopeId, Storage as _};
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, RedbStorage, ScopeId};
 use std::path::PathBuf;
 
 const ENTRIES: usize = 100_000;

@@ -5,8 +5,9 @@ use crate::contestant::sync::{Automerge, Crdts, Dson, Linked, Loro, Ours, Two, Y
 use crate::row::Row;
 use crate::workload::names;
 use crate::{Job, Who};
-use crdt_core::{Dot, DotSet, ReplicaId};
-use crdt_sync::sketch::{Alphabet, LiveSketch, SketchKey, cells_of, peel};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::internal::messages::sketch::{Alphabet, LiveSketch, SketchKey, cells_of, peel};
 use std::cell::RefCell;
 
 const SHARED: usize = 100_000;

@@ -8,11 +8,11 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 
 use crate::clock::by_id::ById;
-use crate::clock::dot::COUNTER_MAX;
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::collections::nested::Nested as _;
 use crate::collections::runs::{Run, Runs};
 use crate::collections::small::SmallVec;
-use crate::{Dot, DotRun, Merge, ReplicaId, VersionVector};
+use crate::{Merge, ReplicaId, VersionVector};
 use rows::Rows;
 
 /// A set of dots, which may have gaps. The literature calls it a causal context (Almeida, Shoker, Baquero, *Delta State
@@ -84,7 +84,8 @@ impl DotSet {
     /// while the other still exists, it pays for the copy then.
     ///
     /// ```
-    /// # use crdt_core::{Dot, DotSet, ReplicaId};
+    /// # use crdt_core::clocks::{Dot, DotSet};
+    /// # use crdt_core::ReplicaId;
     /// let mut seen: DotSet = (0..100).filter_map(|id| Dot::new(ReplicaId::from_u128(id), 1)).collect();
     /// let before = seen.share();
     /// seen.subtract(&before);

@@ -1,8 +1,9 @@
 //! The identity under which a replica edits.
 
-use crate::clock::dot::COUNTER_MAX;
+use crate::ReplicaId;
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::runs::Runs;
-use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// How far ahead a known dot of one's own id may lie to be believed.
 const JUMP_MAX: u64 = 1 << 32;
@@ -45,7 +46,7 @@ impl Writer {
     }
 
     /// Makes a writer for edits that several replicas make in one order under a common id. Only such a writer can write
-    /// [`Red`](crate::Red) data.
+    /// [`Red`](crate::types::Red) data.
     ///
     /// Before each edit, the replicas must agree that it comes next, after the dot `last` of that id, and the state must
     /// hold all edits before it.

@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use super::ids::Origin;
 use super::packed::Frame;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
-use crate::clock::dot::COUNTER_MAX;
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::small::SmallVec;
-use crate::{Dot, DotRun, DotSet};
 
 /// How many entries one byte can stand for at most; what a decoder allocates follows from it.
 pub(crate) const ENTRIES_PER_BYTE: usize = 16;

@@ -4,7 +4,9 @@ use alloc::vec::Vec;
 
 use super::Memo;
 use super::ids::{Ids, Origin};
-use crate::{Dot, Kind, ReplicaId};
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
 
 /// Writes values as bytes. A replica id is written as its index in a table, which the caller provides.
 pub struct Encoder<'t> {
@@ -16,7 +18,7 @@ pub struct Encoder<'t> {
     pub(crate) has_sequence: bool,
     /// Wide structs are [flagged](crate::state::bytes) while their flags fit in so many bytes.
     pub(crate) flags_left: usize,
-    /// See [`Element::to_released_value`](crate::Element::to_released_value).
+    /// See [`Element::to_released_value`](crate::values::Element::to_released_value).
     pub(crate) is_in_struct: bool,
     version: u8,
 }
@@ -131,7 +133,7 @@ impl<'t> Encoder<'t> {
 
     /// Writes the start of a map with exactly one key, for the fast path that encodes a single entry: the number of
     /// keys, that key, and the header of a run of one value of this kind. The caller writes the value.
-    pub(crate) fn only_key<K: crate::Element>(&mut self, key: &K, kind: Kind) {
+    pub(crate) fn only_key<K: crate::value::Element>(&mut self, key: &K, kind: Kind) {
         self.byte(1);
         self.column(&[key]);
         self.byte(1);

@@ -27,7 +27,7 @@ pub enum DecodeErrorKind {
     NewerVersion(u8),
     /// The buffer holds something other than was asked for, such as a delta instead of a state.
     OtherForm,
-    /// A container is of another [`Kind`](crate::Kind) than the Rust type expects.
+    /// A container is of another [`Kind`](crate::codec::Kind) than the Rust type expects.
     OtherKind,
     /// A value is of another type than the Rust type expects.
     OtherType,

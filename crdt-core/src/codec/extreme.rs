@@ -3,7 +3,9 @@
 use alloc::vec::Vec;
 
 use super::{Canonical, DecodeError, DecodeErrorKind, DecodeLimits};
-use crate::{Element, Max, Min, Value};
+use crate::Value;
+use crate::merge::{Max, Min};
+use crate::value::Element;
 
 fn read<T: Element>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
     let value = Value::read(bytes, limits)?;

@@ -2,9 +2,10 @@
 
 use alloc::vec::Vec;
 
+use crate::ReplicaId;
 use crate::clock::by_id::ById;
+use crate::clock::dot::Dot;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, ReplicaId};
 
 /// A table of replica ids. [`Encoder`](super::Encoder) and [`Decoder`](super::Decoder) write an id as its index in this
 /// table.

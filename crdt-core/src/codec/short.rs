@@ -1,7 +1,8 @@
 //! Reads the most common values straight from their bytes, without the checks that long and nested ones need.
 
 use super::Decoder;
-use crate::{Float, Value};
+use crate::Value;
+use crate::value::Float;
 
 /// The first bytes of encoded values.
 const NULL: u8 = 0;

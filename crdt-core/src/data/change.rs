@@ -11,9 +11,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::{Add, AddAssign, Sub, SubAssign};
 
+use crate::Value;
+use crate::clock::dot::Dot;
 use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, Parent, Value};
+use crate::data::parent::Parent;
 
 /// The things that a merge reports as one change if they are new, without a change for each place in them.
 #[doc(hidden)]
@@ -71,7 +73,7 @@ pub enum Observed {
     Index(usize),
     /// The place is a text, and this is its length in characters. [`Change::splices`] says what changed in it.
     Length(usize),
-    /// The place is a register, or a key of an [`LwwMap`](crate::LwwMap), with more than [`WRITES_MAX`](Self::WRITES_MAX)
+    /// The place is a register, or a key of an [`LwwMap`](crate::types::map::LwwMap), with more than [`WRITES_MAX`](Self::WRITES_MAX)
     /// concurrent writes. It was not read, because each further write would cost as much as all of them. Every write there is
     /// reported as a change. Read the place if you need its value.
     Crowded,

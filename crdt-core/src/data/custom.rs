@@ -10,7 +10,8 @@ use alloc::string::ToString as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{Element, Unreadable, Value};
+use crate::Value;
+use crate::value::{Element, Unreadable};
 
 pub(crate) mod read;
 mod recover;
@@ -84,11 +85,11 @@ pub(crate) mod spell;
     label = "not an `Element`",
     note = "for a type of your own, derive serde's `Serialize` and `Deserialize`, and write `impl crdt_core::Custom for {Self} {{}}`",
     note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
-    note = "for a float, use `crdt_core::Float`, which has an order",
-    note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
+    note = "for a float, use `crdt_core::values::Float`, which has an order",
+    note = "for a type with its own `Merge`, use `crdt_core::types::register::Merged<{Self}>` instead of a register"
 )]
 pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {
-    /// Writes each [`Float`](crate::Float) in it as a text. Set this while Rust programs of the release `aa4dc88` share the data:
+    /// Writes each [`Float`](crate::values::Float) in it as a text. Set this while Rust programs of the release `aa4dc88` share the data:
     /// they stop at a number there. Outside of [structs](crate::fields), it is always stored as a text.
     const FLOATS_AS_TEXT: bool = false;
 }

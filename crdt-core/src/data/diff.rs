@@ -12,7 +12,7 @@ use super::graphemes::is_grapheme_edge;
 use crate::collections::align::align;
 use crate::collections::hash;
 use crate::collections::sort::Sort as _;
-use crate::{Extent, Splice};
+use crate::data::change::{Extent, Splice};
 
 /// A range of bytes in the old text, and the range in the new text that replaces it.
 type Hunk = [Range<usize>; 2];

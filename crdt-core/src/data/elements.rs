@@ -10,8 +10,10 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::snapshot::Snapshot;
+use crate::Value;
+use crate::codec::Kind;
+use crate::value::Element;
 use crate::value::convert::element;
-use crate::{Element, Kind, Value};
 
 /// The Rust type of some values or keys, as a function that converts a value to its spelling, or returns `None` if it
 /// does not fit. Without a function, every value fits as it is.

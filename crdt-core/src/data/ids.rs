@@ -7,7 +7,8 @@ use alloc::string::String;
 use super::error::{PlainError, PlainErrorKind};
 use super::parent::TOPS;
 use super::snapshot::spell_id;
-use crate::{Dot, Parent};
+use crate::clock::dot::Dot;
+use crate::data::parent::Parent;
 
 impl Dot {
     /// Returns it as the id of a node or an item in JavaScript, JSON and HTTP.

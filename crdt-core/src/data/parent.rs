@@ -1,6 +1,6 @@
 //! The parent of a node in a tree.
 
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// The parent of a node in a [`Tree`](crate::Tree): another node, the root, the trash, or the list of orphans.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -3,7 +3,10 @@
 use alloc::vec::Vec;
 
 use super::shape::{Shape, Type};
-use crate::{Dot, Kind, Step, Value};
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::Step;
 
 impl Shape {
     /// Returns a path as [`Step::into_value`] spells the paths of entries, or `None` if this shape has no such place.

@@ -5,8 +5,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::elements::Elements;
+use crate::Value;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
-use crate::{Kind, Step, Value};
+use crate::data::change::Step;
 
 /// A data type, without those inside it. Several types are stored as one [`Kind`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,7 +51,7 @@ pub enum Format {
     Html,
 }
 
-/// A data type with all types inside it. That of a Rust type is [`DotStore::plain_shape`](crate::DotStore::plain_shape).
+/// A data type with all types inside it. That of a Rust type is [`DotStore::plain_shape`](crate::dot_store::DotStore::plain_shape).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Shape {

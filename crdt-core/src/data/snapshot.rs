@@ -6,9 +6,11 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::clock::dot::Dot;
 use crate::collections::sort::Sort as _;
+use crate::value::Fields;
 use crate::value::convert::integer;
-use crate::{Dot, Fields, ReplicaId, Value};
+use crate::{ReplicaId, Value};
 
 /// Plain data. One that was [read](crate::plain::read) knows the ids of its items, which makes it an exact base.
 ///

@@ -6,7 +6,10 @@
 //! copy.
 
 use super::record::Record;
-use crate::{Counter, Dot, DotRun, DotSet, DotStore, ReplicaId};
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::state::store::DotStore;
+use crate::{Counter, ReplicaId};
 
 /// The copies that one writer has made.
 #[derive(Default)]

@@ -6,10 +6,14 @@
 
 use alloc::vec::Vec;
 
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::collections::sort::Sort as _;
+use crate::data::change::Path;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::query::Identity;
-use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
+use crate::state::store::DotStore;
 
 /// An entry that needs no copy, because the copy of an equal one stands for both.
 pub(super) struct Duplicate {

@@ -11,10 +11,13 @@ use alloc::vec::Vec;
 
 use super::record::Record;
 use super::{History, Joins, Recording, Rewrite};
+use crate::clock::dot::Dot;
+use crate::state::edit::overwrite::Overwrite;
 use crate::state::indexed::Indexed;
 use crate::state::query::Context;
+use crate::state::store::DotStore;
 use crate::types::record::overwrite::swap;
-use crate::{Causal, Document, Dot, DotStore, Overwrite};
+use crate::{Causal, Document};
 
 /// An overwrite with all that a history needs from the state, so that it can wait while further edits are made.
 #[doc(hidden)]

@@ -26,12 +26,17 @@ use super::copies::Copies;
 use super::duplicates::{Duplicate, duplicates};
 use super::origin::copies_of;
 use super::record::{Guard, Nesting, Record, Recorder, UndoMethod, first_of, undo_method, whole};
+use crate::EditError;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::data::shape::{Shape, Type};
+use crate::migration::Migration;
 use crate::state::edit::{Ledger as _, Scope as _};
 use crate::state::indexed::{Indexed, first_entry, runs_among, set_of};
 use crate::state::query::{Covered, Label, PackedItem, Removal, Restore, Tag, Total};
+use crate::state::store::DotStore;
 use crate::visibility::Located;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, Migration};
 
 /// The present state of the entries that an edit wrote.
 struct Writes {

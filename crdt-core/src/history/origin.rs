@@ -8,9 +8,12 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::DotRun;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::state::indexed::Indexed;
 use crate::state::query::Copies;
-use crate::{DotRun, DotSet, DotStore, Kind};
+use crate::state::store::DotStore;
 
 /// Returns the dots in `held` that say the same as `entry`, the entry of `dots`, at the same place.
 pub(crate) fn equals_of<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S::Entry) -> DotSet {

@@ -21,23 +21,28 @@ use alloc::vec::Vec;
 use super::copies::Copies;
 use super::origin::equals_of;
 use super::record::{Recorder, UndoMethod, undo_method};
+use crate::clock::dot::DotRun;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
-use crate::migration::LackedFields;
+use crate::migration::{LackedFields, Migration};
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
+use crate::state::store::DotStore;
 use crate::types::view::{self, TOO_LARGE, View};
 use crate::visibility::Located;
-use crate::{Causal, DotRun, DotSet, DotStore, Edit, EditError, Kind, Migration, Path, Step, Timestamp};
+use crate::{Causal, Edit, EditError, Timestamp};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
-    /// the missing ones. Concurrent edits stay, and items and nodes keep their ids. A [`History`](crate::History) can record it.
+    /// the missing ones. Concurrent edits stay, and items and nodes keep their ids. A [`History`](crate::undo::History) can record it.
     /// What looks the same in both is not written, and fields that the type does not know stay.
     ///
     /// `GCounter`, `PnCounter`, `BoundedCounter`, `GSet` and `Red` data stay as they are. Returns the paths at which those were
     /// edited in between. A field that a [`Migration`] has filled since this version stays, too, and its path is returned. To
-    /// restore it, pass the version through [`Migrator::for_restore`](crate::Migrator::for_restore) first.
+    /// restore it, pass the version through [`Migrator::for_restore`](crate::migrations::Migrator::for_restore) first.
     ///
     /// If two replicas restore at once, text, items, nodes and amounts are there once.
     ///

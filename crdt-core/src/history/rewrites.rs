@@ -9,9 +9,14 @@ use alloc::vec::Vec;
 use super::copies::Copies;
 use super::record::{Recorder, first_of, whole};
 use super::{History, REDO, UNDO};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Observed, Path};
+use crate::state::edit::overwrite::Overwrite;
 use crate::state::indexed::first_entry;
 use crate::state::query::Untimed;
-use crate::{Dot, DotSet, DotStore, Kind, Observed, Overwrite, Path};
+use crate::state::store::DotStore;
 
 /// The writes that a rewrite has replaced, each with the one that stands for it now.
 #[doc(hidden)]

@@ -3,9 +3,15 @@
 
 use std::prelude::rust_2024::*;
 
+use crate::history::History;
+use crate::state::store::DotStore;
+use crate::types::counter::BoundedCounter;
+use crate::types::flag::DwFlag;
+use crate::types::map::LwwMap;
+use crate::types::set::RwSet;
 use crate::{
-    BoundedCounter, Causal, Counter, Delta, DotStore, DwFlag, EwFlag, GCounter, GSet, History, List, LwwMap,
-    LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Text, Writer,
+    Causal, Counter, Delta, EwFlag, GCounter, GSet, List, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Text, Writer,
 };
 
 mod checkpoint;

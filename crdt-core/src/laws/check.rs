@@ -160,7 +160,7 @@ pub(super) const WIDE_BOUNDS: [u64; 4] = [24, 100, 1_000, u64::MAX];
 const LONGER_MAX: usize = 120;
 
 /// Runs one history. A panic counts as a broken law.
-pub fn attempt<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
+pub(super) fn attempt<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
     catch_unwind(AssertUnwindSafe(|| run::<T>(history))).unwrap_or_else(|panic| {
         let words = panic.downcast_ref::<String>().cloned();
         let words = words.or_else(|| panic.downcast_ref::<&str>().map(|words| String::from(*words)));

@@ -41,7 +41,8 @@
 use super::execution::EventSet;
 use super::store::{author_of, replica_id};
 use super::subject::Refused;
-use crate::{Causal, Delta, DotStore, Merge};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Merge};
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 use std::format;
@@ -307,7 +308,8 @@ impl fmt::Display for Colors {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{BoundedCounter, Edit, MvRegister, OrSet, PnCounter};
+    use crate::types::counter::BoundedCounter;
+    use crate::{Edit, MvRegister, OrSet, PnCounter};
 
     fn account() -> Colors {
         let audit = Audit::new(|account: &PnCounter| account.value() >= 0);

@@ -8,10 +8,10 @@ use alloc::vec::Vec;
 use crate::codec::{DecodeError, Decoder, Kind};
 use crate::data::shape::Shape;
 use crate::state::patch::{Writing, Written};
-use crate::state::store::store_around;
+use crate::state::store::{DotStore, Removable, store_around};
 use crate::types::list::ItemEntry;
 use crate::types::sequence::Name;
-use crate::{DotStore, Edit, List, Removable};
+use crate::{Edit, List};
 
 /// A [`List`] whose cursor inserts items that a concurrent edit brings back after their removal.
 #[derive(Clone, PartialEq, Eq)]

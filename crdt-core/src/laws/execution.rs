@@ -134,7 +134,7 @@ impl<Op> Execution<Op> {
         &self.events[id]
     }
 
-    /// Gives an event to another writer, as a [`Checkpoint`](crate::Checkpoint) does.
+    /// Gives an event to another writer, as a [`Checkpoint`](crate::internal::Checkpoint) does.
     pub fn reissue(&mut self, id: EventId, writer: usize) {
         self.events[id].writer = writer;
     }

@@ -20,7 +20,7 @@ use std::rc::Rc;
 
 /// What an exhaustive search covered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Covered {
+pub(super) struct Covered {
     /// The number of different executions, with what each replica knew.
     pub configurations: usize,
     /// The number of different states.
@@ -122,7 +122,7 @@ impl Met {
 ///
 /// # Panics
 /// With more than four replicas or more than sixteen steps.
-pub fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Broken> {
+pub(super) fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Broken> {
     let letters: Vec<Opaque> = OpOf::<T>::alphabet().into_iter().map(Opaque::new).collect();
     explore_from(State::bottom::<T>(), &letters, replicas, depth)
 }

@@ -3,7 +3,8 @@
 use super::law::{Broken, Law};
 use super::op::Few;
 use super::store::replica_id;
-use crate::{Dot, Resolver, Siblings};
+use crate::clock::dot::Dot;
+use crate::types::register::{Resolver, Siblings};
 use std::prelude::rust_2024::*;
 
 /// Checks that a [`Resolver`] returns the same value for every order and every repetition of the siblings.

@@ -7,39 +7,39 @@
 //! Law L11 says that a replica's value equals its specification whenever the replica knows the causes of all edits that
 //! it knows.
 
-mod counter;
+pub(crate) mod counter;
 mod document;
 mod flag;
 mod json;
 mod lattice;
 mod list;
-mod map;
-mod register;
+pub(crate) mod map;
+pub(crate) mod register;
 mod rich_text;
-mod set;
+pub(crate) mod set;
 mod text;
 mod tree;
 #[cfg(test)]
 mod tuple;
 mod whole;
 
-pub use counter::{Bounded, Counting, Growing, Restoring};
-pub use document::{Nodes, Shown};
-pub use flag::{DisableWins, EnableWins};
+pub(crate) use counter::{Bounded, Counting, Growing};
+pub(crate) use document::{Nodes, Shown};
+pub(crate) use flag::{DisableWins, EnableWins};
 #[cfg(test)]
-pub use json::{AnyOf, SweptJson};
-pub use json::{MergedJson, WholeJsonValues};
-pub use lattice::{Greatest, GreatestByKey, Least};
-pub use list::ItemsByAge;
-pub use map::{AddWinsMap, BothFields, CreatedKeys, GrowingMap, KeyRule, RemovableKeys, StampedMap};
-pub use register::{EverySibling, LastWriter, LastWriterAlone};
-pub use rich_text::Formatted;
-pub use set::{AddWins, GrowOnly, RemoveWins};
-pub use text::{Reading, Typed};
-pub use tree::MovableNodes;
+pub(crate) use json::{AnyOf, SweptJson};
+pub(crate) use json::{MergedJson, WholeJsonValues};
+pub(crate) use lattice::{Greatest, GreatestByKey, Least};
+pub(crate) use list::ItemsByAge;
+pub(crate) use map::{BothFields, GrowingMap, KeyRule, RemovableKeys, StampedMap};
+pub(crate) use register::{EverySibling, LastWriter, LastWriterAlone};
+pub(crate) use rich_text::Formatted;
+pub(crate) use set::{AddWins, GrowOnly, RemoveWins};
+pub(crate) use text::{Reading, Typed};
+pub(crate) use tree::MovableNodes;
 #[cfg(test)]
-pub use tuple::{MergedTuple, WholeTuple};
-pub use whole::{WholeItems, WholeValues};
+pub(crate) use tuple::{MergedTuple, WholeTuple};
+pub(crate) use whole::{WholeItems, WholeValues};
 
 use super::execution::View;
 use super::op::Operation;

@@ -4,8 +4,12 @@ use super::erased::Comparable;
 use super::law::{Broken, Law};
 use super::spec::Specification;
 use super::subject::{Refused, Subject, join_delta, reencoded};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeLimits, Decoder, Encoder, Ids, Kind};
-use crate::{Causal, Change, Delta, Dot, DotSet, DotStore, Merge, Observed, ReplicaId, Writer};
+use crate::data::change::{Change, Observed};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Merge, ReplicaId, Writer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::format;
@@ -46,7 +50,7 @@ pub trait Enrolled: DotStore + Debug {
 }
 
 /// Returns the replica id of the writer with this number. Ids are in the same order as the numbers.
-pub fn replica_id(number: usize) -> ReplicaId {
+pub(super) fn replica_id(number: usize) -> ReplicaId {
     // Without the high bit, it would pass for the writer of a seed or a migration.
     ReplicaId::from_u128(1 << 120 | (number as u128 + 1) << 64 | 0xd0)
 }

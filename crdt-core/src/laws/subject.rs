@@ -1,7 +1,5 @@
 //! The trait for anything that can be tested: how to edit, merge, read and encode it.
 
-use super::erased::State;
-use super::lattice;
 use super::law::{Broken, Law};
 use super::spec::Specification;
 use std::fmt::Debug;
@@ -115,41 +113,26 @@ pub trait Subject: 'static {
 }
 
 /// Returns the join of two states.
-pub fn join<T: Subject>(one: &T::State, other: &T::State) -> T::State {
+pub(super) fn join<T: Subject>(one: &T::State, other: &T::State) -> T::State {
     let mut joined = one.clone();
     T::merge(&mut joined, other);
     joined
 }
 
 /// Returns a state with a delta merged into it.
-pub fn join_delta<T: Subject>(state: &T::State, delta: &T::Delta) -> T::State {
+pub(super) fn join_delta<T: Subject>(state: &T::State, delta: &T::Delta) -> T::State {
     let mut joined = state.clone();
     T::merge_delta(&mut joined, delta);
     joined
 }
 
 /// Returns whether `one` is below or equal to `other` in the order of the lattice.
-pub fn is_below<T: Subject>(one: &T::State, other: &T::State) -> bool {
+pub(super) fn is_below<T: Subject>(one: &T::State, other: &T::State) -> bool {
     join::<T>(one, other) == *other
 }
 
-/// Checks L1, L4 and the return value of `merge`, for two states.
-pub fn check_pair<T: Subject>(a: &T::State, b: &T::State) -> Result<(), Broken> {
-    lattice::check_pair(&State::new::<T>(a.clone()), &State::new::<T>(b.clone()))
-}
-
-/// Checks L2, and that the join is the least upper bound, for three states.
-pub fn check_triple<T: Subject>(a: &T::State, b: &T::State, c: &T::State) -> Result<(), Broken> {
-    lattice::check_triple(&State::new::<T>(a.clone()), &State::new::<T>(b.clone()), &State::new::<T>(c.clone()))
-}
-
-/// Checks L3, L10, L13 and L15 for one state.
-pub fn check_state<T: Subject>(state: &T::State) -> Result<(), Broken> {
-    lattice::check_state(&State::new::<T>(state.clone()))
-}
-
 /// Encodes and decodes a state.
-pub fn reencoded<T: Subject>(state: &T::State) -> Result<T::State, Broken> {
+pub(super) fn reencoded<T: Subject>(state: &T::State) -> Result<T::State, Broken> {
     T::reencode(state).map_err(|error| Broken {
         law: Law::L10,
         story: std::format!("own bytes are refused: {error}\n state: {state:?}"),

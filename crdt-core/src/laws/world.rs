@@ -24,7 +24,7 @@ use std::format;
 use std::prelude::rust_2024::*;
 
 /// Runs `history` on subject `T` and checks every law on the way.
-pub fn run<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
+pub(super) fn run<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
     let steps = history.steps.iter().map(|step| step.map(|op| Opaque::new(op.clone()))).collect();
     run_from(State::bottom::<T>(), &History { replicas: history.replicas, causes_first: history.causes_first, steps })
 }

@@ -26,11 +26,14 @@
 use alloc::vec::Vec;
 
 use super::{Migration, Part, insert_dots_of, is_removed, payload_of, remover_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::collections::hash::xxh3_64;
 use crate::data::shape::ANY;
 use crate::state::query::{Basis, Bond, Detail, Hidden};
+use crate::state::store::DotStore;
 use crate::visibility::Located;
-use crate::{Causal, Dot, DotSet, DotStore, ReplicaId};
+use crate::{Causal, ReplicaId};
 
 /// A test of an entry, a writer that it rests on, and the bond between them.
 type BondFilter<'a, S> = &'a dyn Fn(&Located<S>, ReplicaId, Bond) -> bool;

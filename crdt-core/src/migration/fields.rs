@@ -15,11 +15,15 @@ use alloc::vec::Vec;
 
 use super::record::Record;
 use super::{Migration, Part, insert_dots_of};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::hash::xxh3_64;
+use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
+use crate::state::store::DotStore;
 use crate::visibility::Located;
-use crate::{Causal, Document, DotSet, DotStore, Kind, Node, Path, Step};
+use crate::{Causal, Document, Node};
 
 /// The fields at the root in which the library keeps its own data.
 const LIBRARY_FIELDS: [&str; 3] = ["$authors", Migration::FIELD, Document::VOTERS];

@@ -27,8 +27,13 @@ use super::fields::{add_dots_in_shape, count_fields, fields_of, in_field, leads_
 use super::record::Record;
 use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of, replaced};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::data::change::Change;
 use crate::data::shape::{ANY, Shape};
-use crate::{Causal, Change, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
+use crate::state::causal::Summary;
+use crate::state::store::DotStore;
+use crate::{Causal, Document, EditError, Merge as _, ReplicaId, Writer};
 
 /// The number of times that a single old edit is enough to compute an unedited result again. Each further time takes
 /// twice as many edits, because every result leaves a record behind, and an old client may go on typing.

@@ -19,12 +19,18 @@
 use alloc::vec::Vec;
 
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, payload_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::codec::{Decoder, Encoder, Ids};
 use crate::collections::hash::xxh3_64;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
+use crate::state::bytes::Canonical as _;
+use crate::state::causal::Summary;
 use crate::state::indexed::Indexed;
-use crate::{Canonical as _, Causal, Document, Dot, DotSet, DotStore, Path, ReplicaId, Step, Summary, Value, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Document, ReplicaId, Value, Writer};
 
 const FORMAT: u8 = 1;
 /// The width of the hash at the end of a record's id. The last 16 bits of the result's id stand above it.

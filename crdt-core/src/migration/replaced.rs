@@ -17,11 +17,15 @@ use alloc::vec::Vec;
 use super::Migration;
 use super::fields::{field_of, fields_of};
 use super::record::{Record, bytes_of, element_of, numbers_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::hash::xxh3_64;
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
+use crate::state::store::DotStore;
 use crate::visibility::PackedArrays;
-use crate::{Causal, Document, Dot, DotSet, DotStore, Kind, Node, ReplicaId, Value};
+use crate::{Causal, Document, Node, ReplicaId, Value};
 
 const FORMAT: u8 = 2;
 

@@ -18,10 +18,15 @@ use super::edits::edits_resting_on;
 use super::fields::{Field, field_of, in_field};
 use super::record::Record;
 use super::{Migration, Part, insert_dots_of, remover_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::Step;
 use crate::state::indexed::{first_entry, runs_among};
 use crate::state::query::Bond;
-use crate::visibility::{Located, add_part, encode_replacement, part_of};
-use crate::{Causal, Conflict, ConflictWatch, Dot, DotSet, DotStore, Kind, Merge as _, ReplicaId, Sender, Step};
+use crate::state::store::DotStore;
+use crate::visibility::{Conflict, ConflictWatch, Located, Sender, add_part, encode_replacement, part_of};
+use crate::{Causal, Merge as _, ReplicaId};
 
 /// A field that some result has filled.
 struct FilledField<S: DotStore> {

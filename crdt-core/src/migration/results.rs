@@ -20,7 +20,9 @@ use alloc::vec::Vec;
 
 use super::record::Record;
 use super::{Migration, Part, insert_dots_of, is_removed};
-use crate::{DotSet, ReplicaId, Summary};
+use crate::ReplicaId;
+use crate::clock::dot_set::DotSet;
+use crate::state::causal::Summary;
 
 /// All that a state knows of the results of one migration.
 pub(super) struct Results {

@@ -3,9 +3,14 @@
 use alloc::vec::Vec;
 
 use super::plan::Saved;
-use super::{PlainError, Planner, Shape, Snapshot, Sweep, View};
+use super::{PlainError, Planner, Shape, Snapshot};
+use crate::clock::dot_set::DotSet;
+use crate::state::patch::Sweep;
+use crate::state::store::DotStore;
 use crate::types::view;
-use crate::{Conflict, DotSet, DotStore, Edit, Timestamp};
+use crate::types::view::View;
+use crate::visibility::Conflict;
+use crate::{Edit, Timestamp};
 
 /// What a form was filled from, and after a save what it has saved. So a double click or an autosave writes only what
 /// has changed since the last save.

@@ -6,9 +6,12 @@
 
 use alloc::vec::Vec;
 
-use super::{Patch, Snapshot, spell_id};
+use super::Snapshot;
+use crate::Value;
+use crate::clock::dot::Dot;
 use crate::data::custom::{ITEM_ID, OFFERED_ID};
-use crate::{Dot, Value};
+use crate::data::snapshot::spell_id;
+use crate::state::patch::Patch;
 
 /// Returns the placeholder id of a row that is not a stored item yet. Its replica, `Patch::NEW`, is reserved for that.
 pub(super) fn new_row() -> Dot {

@@ -9,8 +9,12 @@ use serde_json::{Value as Json, json};
 
 use super::PlainErrorKind::BadValue;
 use super::{PlainError, Shape, Snapshot, Type};
+use crate::codec::Kind;
+use crate::data::change::Step;
+use crate::state::store::DotStore;
 use crate::value::convert::integer;
-use crate::{DotStore, Edit, Fields, Float, Kind, Step, Timestamp, Value};
+use crate::value::{Fields, Float};
+use crate::{Edit, Timestamp, Value};
 
 /// The largest integer that every reader of JSON takes exactly.
 const SAFE: u128 = (1 << 53) - 1;
@@ -34,7 +38,7 @@ pub fn assign_json<'a, S: DotStore>(
     let shape = S::plain_shape();
     let data = Snapshot::from_json(json, &shape)?;
     let patch = shape.plan(edit, &|planner, view| planner.assign(view, Some(&view.read().with_nulls()), &data))?;
-    Ok(patch.apply(edit, &shape, stamp, super::Sweep::Witnessed)?)
+    Ok(patch.apply(edit, &shape, stamp, crate::state::patch::Sweep::Witnessed)?)
 }
 
 impl Value {

@@ -69,11 +69,16 @@ pub use self::losses::Loss;
 pub use self::pairing::Pairing;
 pub(super) use self::saved::Saved;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
-use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
-use crate::codec::DEPTH_MAX;
+use super::{PlainError, Snapshot, Type};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::{DEPTH_MAX, Kind};
+use crate::data::change::{Path, Step};
+use crate::data::parent::Parent;
 use crate::data::snapshot::{ABSENT, name_of};
-use crate::types::view::item;
-use crate::{Dot, DotSet, Kind, Parent, Path, ReplicaId, Step, Value};
+use crate::state::patch::{Op, Patch};
+use crate::types::view::{Stored, View, item};
+use crate::{ReplicaId, Value};
 
 /// The result of a step of planning. After an error, the planner is in no defined state and must be dropped.
 type Planned<T = ()> = Result<T, PlainError>;

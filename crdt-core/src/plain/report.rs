@@ -12,9 +12,17 @@
 
 use alloc::vec::Vec;
 
-use super::{Loss, Op, Patch, Shape, Snapshot, Stored, Sweep, TOPS, View, spell_id};
+use super::{Loss, Shape, Snapshot};
+use crate::clock::dot::Dot;
+use crate::data::change::{Path, Step};
+use crate::data::parent::{Parent, TOPS};
+use crate::data::snapshot::spell_id;
+use crate::state::patch::{Op, Patch, Sweep};
+use crate::state::store::DotStore;
 use crate::types::view;
-use crate::{Conflict, ConflictKind, Dot, DotStore, Edit, EditError, Parent, Path, Step, Timestamp, Value};
+use crate::types::view::{Stored, View};
+use crate::visibility::{Conflict, ConflictKind};
+use crate::{Edit, EditError, Timestamp, Value};
 
 /// The place of a [`Loss`], as it is at one moment.
 struct Reading {

@@ -8,7 +8,9 @@ use serde::de::DeserializeOwned;
 use super::{Base, ConvertError, PlainError, Planner, Snapshot};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
-use crate::{Conflict, DotStore, Edit, Timestamp, Value};
+use crate::state::store::DotStore;
+use crate::visibility::Conflict;
+use crate::{Edit, Timestamp, Value};
 
 /// Reads a data type into a type of your own.
 ///
@@ -116,7 +118,7 @@ pub fn assign_rows<'a, S: DotStore>(
 ) -> Result<(), PlainError> {
     let shape = S::plain_shape();
     let patch = shape.plan(cursor.as_mut(), &|planner, view| planner.assign_rows(view, base, next))?;
-    Ok(patch.apply(cursor.as_mut(), &shape, stamp, super::Sweep::Witnessed)?)
+    Ok(patch.apply(cursor.as_mut(), &shape, stamp, crate::state::patch::Sweep::Witnessed)?)
 }
 
 /// The same for [`assign_serde_from`].

@@ -6,12 +6,14 @@
 
 use alloc::vec::Vec;
 
-use super::{Shape, Stored, Type, View};
+use super::{Shape, Type};
+use crate::Node;
+use crate::codec::Kind;
 use crate::collections::nested::Nested as _;
+use crate::data::change::Step;
 use crate::types::json::shown::{self, Shown};
-use crate::types::record::Slot;
-use crate::types::view::item;
-use crate::{DocumentMap, Kind, Node, Step};
+use crate::types::record::{DocumentMap, Slot};
+use crate::types::view::{Stored, View, item};
 
 /// What samples of a place hold.
 #[derive(Clone, Copy, Default, Debug)]
@@ -127,7 +129,7 @@ impl<'a> View<'a> {
 
     /// Returns true if the item `id` holds data, but none of the kind that the shape expects. A reader takes it for
     /// empty, so an assignment that leaves it out must not remove it.
-    pub(super) fn has_item_of_other_kind(self, id: crate::Dot) -> bool {
+    pub(super) fn has_item_of_other_kind(self, id: crate::clock::dot::Dot) -> bool {
         let step = item(id);
         let own = self.slot(&step).zip(self.shape.item().kind());
         own.is_some_and(|(slot, kind)| slot.get(kind).is_none() && slot.nodes().next().is_some())

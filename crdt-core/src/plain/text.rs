@@ -4,7 +4,8 @@ use core::ops::Range;
 
 use super::{PlainError, Snapshot, assign};
 use crate::types::rich_text::{Expand, FlowEdit};
-use crate::{Anchor, Edit, RichText, Side, Text, Timestamp, Value};
+use crate::types::{Anchor, Side};
+use crate::{Edit, RichText, Text, Timestamp, Value};
 
 impl Text {
     /// Like [`anchor`](Self::anchor), with an offset in UTF-16 code units.

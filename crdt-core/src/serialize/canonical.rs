@@ -3,9 +3,12 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::octets;
-use crate::{
-    Anchor, BoundedCounter, Canonical, Causal, Delta, DotStore, Element, GCounter, GSet, LwwRegister, PnCounter,
-};
+use crate::state::bytes::Canonical;
+use crate::state::store::DotStore;
+use crate::types::Anchor;
+use crate::types::counter::BoundedCounter;
+use crate::value::Element;
+use crate::{Causal, Delta, GCounter, GSet, LwwRegister, PnCounter};
 
 macro_rules! as_canonical_bytes {
     ($($name:literal: $type:ty $(, $param:ident: $bound:ident)?;)+) => {$(

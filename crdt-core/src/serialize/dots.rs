@@ -6,9 +6,11 @@ use core::fmt;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::clock::dot::COUNTER_MAX;
+use crate::clock::dot::{COUNTER_MAX, Dot};
+use crate::clock::dot_set::DotSet;
 use crate::codec::DecodeErrorKind;
-use crate::{Dot, DotSet, ReplicaId, Summary, VersionVector};
+use crate::state::causal::Summary;
+use crate::{ReplicaId, VersionVector};
 
 impl Serialize for ReplicaId {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {

@@ -12,9 +12,10 @@ use serde::ser::{SerializeMap, Serializer};
 use serde::{Deserialize, Serialize};
 
 use super::octets;
+use crate::Value;
 use crate::codec::{DEPTH_MAX, DecodeErrorKind};
+use crate::value::Fields;
 use crate::value::number::Int;
-use crate::{Fields, Value};
 
 const NAME: &str = "Value";
 

@@ -5,8 +5,9 @@ use std::prelude::rust_2024::*;
 use super::ShortPath;
 use super::histories::{Board, board, play, schema_of};
 use crate::codec::{Decoder, Encoder, Ids, Memo};
+use crate::state::store::DotStore;
 use crate::types::sequence::tests::{Chance, seeds};
-use crate::{Causal, Delta, Document, DotStore, ReplicaId, Writer};
+use crate::{Causal, Delta, Document, ReplicaId, Writer};
 
 /// Returns a table of replica ids like that of a connection: not ascending, and without the writer 2, whom the tests
 /// add later.

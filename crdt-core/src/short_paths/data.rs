@@ -4,9 +4,11 @@
 use std::format;
 use std::prelude::rust_2024::*;
 
+use crate::Value;
+use crate::codec::Kind;
 use crate::plain::{Shape, Type};
 use crate::types::sequence::tests::Chance;
-use crate::{Fields, Kind, Value};
+use crate::value::Fields;
 
 #[derive(Clone, Debug)]
 pub(super) enum Schema {

@@ -11,12 +11,18 @@ use crdt_test_cases::few_or_full;
 
 use super::ShortPath;
 use super::data::{CONTAINERS, Schema};
+use crate::codec::Kind;
+use crate::data::change::{Change, Outline};
+use crate::history::History;
 use crate::plain::{Shape, Snapshot, Type};
+use crate::state::causal::EditOptions;
+use crate::state::causal::report::Reporting;
 use crate::state::patch::{Patch, Sweep};
+use crate::state::store::DotStore;
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{
-    Causal, Change, Counter, Delta, Document, DotStore, EditError, EditOptions, History, Json, Kind, List, LwwRegister,
-    Merge, OrMap, Outline, ReplicaId, Reporting, Text, Timestamp, Tree, Value, WholeMap, Writer,
+    Causal, Counter, Delta, Document, EditError, Json, List, LwwRegister, Merge, OrMap, ReplicaId, Text, Timestamp,
+    Tree, Value, WholeMap, Writer,
 };
 
 crate::fields! {
@@ -84,7 +90,7 @@ where
 /// differs, and each replica has its own numbers for that.
 fn without_revisions(mut changes: Vec<Change>) -> Vec<Change> {
     for seen in changes.iter_mut().flat_map(|change| [&mut change.before, &mut change.after]) {
-        if let crate::Observed::Revision(revision) = seen {
+        if let crate::data::change::Observed::Revision(revision) = seen {
             *revision = 0;
         }
     }
@@ -247,7 +253,7 @@ fn an_edit_reports_what_the_merge_of_its_delta_does() {
         for (nth, mut edited) in play::<Document>(&schema_of(seed), seed, 3).into_iter().enumerate() {
             // An undo may write into a rich text and take that back. The revision moves on, although the delta has nothing of it.
             let is_only_revision = |change: &Change| {
-                change.before == crate::Observed::Revision(0)
+                change.before == crate::data::change::Observed::Revision(0)
                     && change.after == change.before
                     && change.splices.is_empty()
             };
@@ -327,7 +333,7 @@ fn without_ids(snapshot: &Snapshot) -> Snapshot {
 #[test]
 fn an_object_comes_back_whose_replacement_was_overwritten_in_the_same_step() {
     let shape = Shape::record(Vec::from([("a".into(), Shape::new(Type::Json))]));
-    let under = |name: &str, value: Value| Value::from(crate::Fields::new([(name, value)]).unwrap());
+    let under = |name: &str, value: Value| Value::from(crate::value::Fields::new([(name, value)]).unwrap());
     let mut state = Causal::<Document>::new();
     let mut writer = Writer::new(ReplicaId::from_u128(1));
     let mut history = History::new(9);

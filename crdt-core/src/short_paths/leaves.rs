@@ -4,8 +4,12 @@
 use std::prelude::rust_2024::*;
 
 use super::ShortPath;
+use crate::data::change::Change;
+use crate::history::History;
+use crate::state::bytes::decode;
+use crate::types::Side;
 use crate::types::sequence::tests::{Chance, seeds};
-use crate::{Causal, Change, Delta, History, Merge, ReplicaId, Side, Text, Writer, decode};
+use crate::{Causal, Delta, Merge, ReplicaId, Text, Writer};
 
 /// What a replica showed after a step: its text, the changes, the bytes of the delta, and three answers about one place.
 type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);

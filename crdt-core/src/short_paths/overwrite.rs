@@ -2,7 +2,9 @@
 
 use std::prelude::rust_2024::*;
 
-use crate::{Causal, Document, Edit, EditError, EditOptions, Kind, ReplicaId, Timestamp, Value, Writer};
+use crate::codec::Kind;
+use crate::state::causal::EditOptions;
+use crate::{Causal, Document, Edit, EditError, ReplicaId, Timestamp, Value, Writer};
 
 /// What an edit does after it has written the register.
 #[derive(Clone, Copy, Debug)]

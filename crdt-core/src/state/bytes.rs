@@ -9,10 +9,12 @@ mod single;
 
 use alloc::vec::Vec;
 
+use crate::clock::dot_set::DotSet;
 use crate::codec::{Checked, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, VERSION_MAX};
-use crate::state::causal::Invalid;
+use crate::state::causal::{Invalid, Summary};
 use crate::state::entries::Entries;
-use crate::{Causal, Delta, DotSet, DotStore, ReplicaId, Summary, VersionVector};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, ReplicaId, VersionVector};
 
 /// 0xC, the format; 1, its version.
 const FORMAT: u8 = 0xC1;

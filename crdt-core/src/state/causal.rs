@@ -15,6 +15,8 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::Deref;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
@@ -24,7 +26,8 @@ use crate::state::entries::Entries;
 use crate::state::equivocation;
 use crate::state::equivocation::{Clash, outranks};
 use crate::state::indexed::Indexed;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError, Merge, Writer};
+use crate::state::store::DotStore;
+use crate::{EditError, Merge, Writer};
 
 /// The state of one replica: a data type together with all dots that the replica has seen. This is what is edited and
 /// merged.
@@ -145,7 +148,7 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// If a key or value is longer than [`VALUE_BYTES_MAX`](crate::codec::VALUE_BYTES_MAX) or nested deeper than
     /// [`DEPTH_MAX`](crate::codec::DEPTH_MAX), or if the writer has used all of its 2⁴⁸ dots, or may not write
-    /// [`Red`](crate::Red) data and does. If users choose the values, call [`try_edit`](Self::try_edit) instead: it
+    /// [`Red`](crate::types::Red) data and does. If users choose the values, call [`try_edit`](Self::try_edit) instead: it
     /// returns [`EditError::TooLarge`], [`EditError::Exhausted`] or [`EditError::Red`]. The same holds for a key or value
     /// that does not read back, and [`EditError::Unreadable`].
     #[inline]
@@ -169,7 +172,7 @@ impl<S: DotStore> Causal<S> {
     ///   nested deeper than [`DEPTH_MAX`](crate::codec::DEPTH_MAX).
     /// - [`EditError::Unreadable`] if a key or value of a `Custom` type does not read back as an equal one.
     /// - [`EditError::Exhausted`] if the writer has used all of its 2⁴⁸ dots.
-    /// - [`EditError::Red`] if the edit writes [`Red`](crate::Red) data and the writer may not.
+    /// - [`EditError::Red`] if the edit writes [`Red`](crate::types::Red) data and the writer may not.
     pub fn try_edit<R, E: From<EditError>>(
         &mut self,
         writer: &mut Writer,

@@ -6,11 +6,14 @@
 use alloc::vec::Vec;
 use core::fmt;
 
+use crate::Merge;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::DEPTH_MAX;
 use crate::collections::small::SmallVec;
 use crate::state::entries::Entries;
 use crate::state::equivocation::outranked;
-use crate::{Dot, DotRun, DotSet, DotStore, Merge};
+use crate::state::store::DotStore;
 
 /// A change to a state, which other replicas can merge. It holds the added entries, and the dots that were removed or
 /// overwritten (Almeida, Shoker, Baquero 2018).
@@ -304,7 +307,8 @@ impl<S: DotStore> fmt::Debug for Effect<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Causal, Document, Edit, OrSet, Path, ReplicaId, Step, Timestamp, Value, Writer};
+    use crate::data::change::{Path, Step};
+    use crate::{Causal, Document, Edit, OrSet, ReplicaId, Timestamp, Value, Writer};
 
     #[test]
     fn a_delta_splits_into_parts_that_join_to_it() {

@@ -28,10 +28,13 @@ use alloc::boxed::Box;
 use self::fill::Built;
 pub(crate) use self::scope::{Ledger, Observer, Scope};
 pub(crate) use self::transaction::Transaction;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::state::indexed::Indexed;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError, ReplicaId};
+use crate::state::store::DotStore;
+use crate::{EditError, ReplicaId};
 
 /// A cursor into a state that is being edited. [`Causal::edit`](crate::Causal::edit) passes one to its closure.
 ///
@@ -147,7 +150,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
         let dots = self.view().map_or_default(dots_of);
         let kept = match S::KIND {
             #[cfg(not(crdt_small))]
-            crate::Kind::GSet => self.scope_mut().ledger().voters(),
+            crate::codec::Kind::GSet => self.scope_mut().ledger().voters(),
             _ => self.view().map_or_default(dots_of_voters),
         };
         if kept.is_empty() {
@@ -164,7 +167,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// cursor has no struct around it, and does nothing.
     #[inline]
     #[cfg_attr(crdt_small, allow(unused_variables, reason = "a page has no typed structs"))]
-    pub(crate) fn retire_unfit(&mut self, step: impl Fn() -> Option<crate::Step>, overwrites: bool) {
+    pub(crate) fn retire_unfit(&mut self, step: impl Fn() -> Option<crate::data::change::Step>, overwrites: bool) {
         #[cfg(not(crdt_small))]
         if let Reach::Inside(scope) = &mut self.reach {
             scope.retire_unfit(
@@ -179,7 +182,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// map, for a caller that has only a borrowed key and so cannot build the step to it.
     #[inline]
     #[cfg_attr(crdt_small, allow(unused_variables, reason = "a page has no typed structs"))]
-    pub(crate) fn retire_unfit_under(&mut self, is_meant: &dyn Fn(&crate::Step) -> bool) {
+    pub(crate) fn retire_unfit_under(&mut self, is_meant: &dyn Fn(&crate::data::change::Step) -> bool) {
         #[cfg(not(crdt_small))]
         self.scope_mut().retire_unfit(&|_| (), unfit::Which::Under(is_meant));
     }
@@ -285,7 +288,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
     fn put(&mut self, entry: F::Entry) {
         let entry = (self.lift)(&self.key, entry);
         #[cfg(not(crdt_small))]
-        if const { matches!(S::KIND, crate::Kind::Record) } && stored_keys::put::<S, K>(self.up, &entry) {
+        if const { matches!(S::KIND, crate::codec::Kind::Record) } && stored_keys::put::<S, K>(self.up, &entry) {
             return;
         }
         self.up.put(entry);

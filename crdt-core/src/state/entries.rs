@@ -2,11 +2,13 @@
 
 use alloc::boxed::Box;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::DEPTH_MAX;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::SmallVec;
 use crate::state::indexed::Indexed;
-use crate::{Dot, DotRun, DotSet, DotStore};
+use crate::state::store::DotStore;
 
 /// How many entries lie in a row at most.
 const FEW: usize = 128;

@@ -2,10 +2,12 @@
 
 use alloc::vec::Vec;
 
+use crate::Delta;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::DEPTH_MAX;
 use crate::collections::nested::Nested as _;
 use crate::state::entries::Entries;
-use crate::{Delta, Dot, DotRun, DotStore};
+use crate::state::store::DotStore;
 
 /// Comparing two entries copies their keys. A delta of 200 kB can have 65,536 entries under one key of 150 kB. So one merge
 /// stops comparing after this many bytes.

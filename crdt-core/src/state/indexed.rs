@@ -5,8 +5,10 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::state::live::Live;
-use crate::{Dot, DotRun, DotSet, DotStore};
+use crate::state::store::DotStore;
 
 /// Entries in a store, and an index that finds them by their dots. States and large deltas both hold one.
 #[derive(Clone)]

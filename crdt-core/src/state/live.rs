@@ -15,11 +15,14 @@
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
+use crate::ReplicaId;
 use crate::clock::by_id::ById;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::runs::{Run, Runs};
-use crate::{Dot, DotRun, DotSet, Place, ReplicaId};
+use crate::state::store::Place;
 
 const WORDS: usize = 4;
 /// Dots per page. With four words of bits a page of small places is one cache line, and a whole page of equal dots is

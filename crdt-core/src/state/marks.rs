@@ -16,8 +16,10 @@
 use super::edit::Edit;
 use super::indexed::{first_entry, runs_among, set_of};
 use super::query::Renewal;
-use crate::codec::DEPTH_MAX;
-use crate::{Dot, DotRun, DotSet, DotStore, Kind};
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::{DEPTH_MAX, Kind};
+use crate::state::store::DotStore;
 
 /// The kinds of values whose keys have marks, each with the names of its two marks. The names are part of the format.
 const NAMES: [(Kind, [&str; 2]); 7] = [

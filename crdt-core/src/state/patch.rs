@@ -9,9 +9,14 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Path, Splice, Step};
+use crate::data::parent::Parent;
 use crate::data::shape::Shape;
 use crate::state::rows::{Rows, Times};
-use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
+use crate::state::store::DotStore;
+use crate::{Edit, EditError, ReplicaId, Timestamp, Value};
 
 /// The error for a patch that was planned for another type of store.
 pub(crate) const UNFIT: EditError = EditError::NoSuchNode;

@@ -9,9 +9,13 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::data::change::Observed;
 use crate::state::edit::checkpoint::Renaming;
 use crate::state::marks::KeyMark;
-use crate::{Dot, DotRun, DotSet, DotStore, Observed, ReplicaId, Timestamp, Value};
+use crate::state::store::DotStore;
+use crate::{ReplicaId, Timestamp, Value};
 
 /// Carries a query about an entry through [`DotStore::undo`].
 #[derive(Debug)]

@@ -39,12 +39,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use self::measure::Layout;
-pub use self::measure::RowStart;
+pub(crate) use self::measure::RowStart;
 pub use self::reader::RowReader;
 pub use self::tag::Tag;
 pub(crate) use self::writer::RowWriter;
+use crate::Timestamp;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{Decoder, Ids};
-use crate::{Dot, DotRun, Step, Timestamp};
+use crate::data::change::Step;
 
 /// Ends a body. No value and no tag begins with this byte.
 const END: u8 = 0xff;
@@ -124,7 +126,7 @@ impl Rows {
         &self.layout.items
     }
 
-    /// Returns an upper bound on the [weight](crate::DotStore::weigh) of their entries, without the path to their
+    /// Returns an upper bound on the [weight](crate::dot_store::DotStore::weigh) of their entries, without the path to their
     /// container. An edit uses it in place of weighing each entry.
     pub(crate) fn heaviest(&self) -> usize {
         self.layout.heaviest

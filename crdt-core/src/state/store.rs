@@ -5,16 +5,17 @@ use core::fmt::Debug;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::data::shape::{Shape, Type};
 use crate::state::marks::KeyMark;
 use crate::state::patch::Writing;
-use crate::state::query::Moves;
-use crate::state::query::Query;
+use crate::state::query::{Moves, Query, Undoing};
 use crate::state::rows::RowReader;
-use crate::types::counter::Rights;
-use crate::{BoundedCounter, Dot, DotRun, DotSet, Edit, EditError, Timestamp, Undoing};
+use crate::types::counter::{BoundedCounter, Rights};
+use crate::{Edit, EditError, Timestamp};
 
 /// A data type that can be edited and merged inside a [`Causal`](crate::Causal) (Almeida, Shoker, Baquero 2018, section
 /// 7). You need this trait only to write a type of your own.
@@ -75,7 +76,7 @@ pub trait DotStore: Default + Clone + 'static {
         here
     }
 
-    /// Adds the entries of the body at which a reader of [rows](crate::plain::Rows) stands, and calls `visit` with their dots and
+    /// Adds the entries of the body at which a reader of [rows](crate::internal::Rows) stands, and calls `visit` with their dots and
     /// places. `first` is the entry of the first dot, if the caller knows it. A list or a tree puts the rows where that says.
     ///
     /// Returns `None` if the rows were meant for another type. What it has visited until then stays.
@@ -89,13 +90,13 @@ pub trait DotStore: Default + Clone + 'static {
         None
     }
 
-    /// Passes rows on to the part that this entry leads into, so many levels below; see [`Built`](crate::Built).
+    /// Passes rows on to the part that this entry leads into, so many levels below; see [`Built`](crate::internal::Built).
     #[doc(hidden)]
     fn graft_store(
         &mut self,
         _way: &Self::Entry,
         _depth: usize,
-        _built: &mut crate::Built<'_>,
+        _built: &mut crate::state::edit::fill::Built<'_>,
         _visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         false
@@ -118,13 +119,13 @@ pub trait DotStore: Default + Clone + 'static {
         (levels > 0).then_some(Self::STORE_WEIGHT)
     }
 
-    /// Checks that each key and value of an entry [reads back](crate::Element::check_readable). An edit refuses an entry
+    /// Checks that each key and value of an entry [reads back](crate::values::Element::check_readable). An edit refuses an entry
     /// that fails. A store passes this on to its elements, and to the store that the entry belongs to.
     ///
     /// # Errors
     /// The first error of an element.
     #[inline]
-    fn check_readable(_entry: &Self::Entry, _is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(_entry: &Self::Entry, _is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         Ok(())
     }
 
@@ -138,11 +139,11 @@ pub trait DotStore: Default + Clone + 'static {
         1
     }
 
-    /// Whether some entries can be [red](crate::Red). A store that holds others passes on what they say, here and in
+    /// Whether some entries can be [red](crate::types::Red). A store that holds others passes on what they say, here and in
     /// [`is_red`](Self::is_red).
     const HAS_RED: bool = false;
 
-    /// Returns whether an entry belongs to [`Red`](crate::Red) data, which only edits in one order can write.
+    /// Returns whether an entry belongs to [`Red`](crate::types::Red) data, which only edits in one order can write.
     fn is_red(_entry: &Self::Entry) -> bool {
         false
     }
@@ -228,12 +229,12 @@ pub trait DotStore: Default + Clone + 'static {
     fn locate(&self, _dots: DotRun, _place: &Self::Place, _visit: &mut dyn FnMut(Extent, Extent, &str)) {}
 
     /// Answers a query about an entry. Undo, change reports, the report of conflicts and erasure all ask here. `now` is this store
-    /// in the state, and `removed` is this store among the entries that a [`History`](crate::History) holds.
+    /// in the state, and `removed` is this store among the entries that a [`History`](crate::undo::History) holds.
     ///
     /// A store that holds others must pass every call on to the one that the entry belongs to. A store whose writes replace each
     /// other calls [`Undoing::rivals`]. By default, an undo writes the entry again as it was.
     ///
-    /// A [`Checkpoint`](crate::Checkpoint) calls this too, to move the entry to another id. It refuses a store that keeps the
+    /// A [`Checkpoint`](crate::internal::Checkpoint) calls this too, to move the entry to another id. It refuses a store that keeps the
     /// default. If your entries mean the same under any dot, an empty method allows it.
     fn undo(_entry: &mut Self::Entry, _now: Option<&Self>, _removed: Option<&Self>, undoing: &mut Undoing) {
         if let Query::Reissue(reissue) = &mut undoing.query {
@@ -289,11 +290,11 @@ pub trait DotStore: Default + Clone + 'static {
 /// kind, its cursor, and how it is decoded.
 macro_rules! store_around {
     ($field:ident: $inner:ty) => {
-        type Entry = <$inner as $crate::DotStore>::Entry;
-        type Place = <$inner as $crate::DotStore>::Place;
+        type Entry = <$inner as $crate::dot_store::DotStore>::Entry;
+        type Place = <$inner as $crate::dot_store::DotStore>::Place;
 
         fn with_seed(seed: u64) -> Self {
-            Self { $field: <$inner as $crate::DotStore>::with_seed(seed) }
+            Self { $field: <$inner as $crate::dot_store::DotStore>::with_seed(seed) }
         }
 
         fn is_bottom(&self) -> bool {
@@ -301,12 +302,12 @@ macro_rules! store_around {
         }
 
         #[inline]
-        fn graft(&mut self, dot: $crate::Dot, entry: Self::Entry) -> Self::Place {
+        fn graft(&mut self, dot: $crate::clocks::Dot, entry: Self::Entry) -> Self::Place {
             self.$field.graft(dot, entry)
         }
 
         #[inline]
-        fn graft_from(&mut self, dots: $crate::DotRun, from: &Self, place: &Self::Place) -> Self::Place {
+        fn graft_from(&mut self, dots: $crate::clocks::DotRun, from: &Self, place: &Self::Place) -> Self::Place {
             self.$field.graft_from(dots, &from.$field, place)
         }
 
@@ -314,7 +315,7 @@ macro_rules! store_around {
             &mut self,
             row: &mut $crate::state::rows::RowReader<'_>,
             first: Option<&Self::Entry>,
-            visit: &mut dyn FnMut($crate::DotRun, Self::Place),
+            visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place),
         ) -> Option<()> {
             self.$field.add_row(row, first, visit)
         }
@@ -323,43 +324,43 @@ macro_rules! store_around {
             &mut self,
             way: &Self::Entry,
             depth: usize,
-            built: &mut $crate::Built<'_>,
-            visit: &mut dyn FnMut($crate::DotRun, Self::Place),
+            built: &mut $crate::internal::Built<'_>,
+            visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place),
         ) -> bool {
             built.graft(&mut self.$field, way, depth, visit)
         }
 
-        fn kinds_of(entry: &Self::Entry, kinds: &mut ::alloc::vec::Vec<$crate::Kind>) {
+        fn kinds_of(entry: &Self::Entry, kinds: &mut ::alloc::vec::Vec<$crate::codec::Kind>) {
             let own = kinds.len();
-            <$inner as $crate::DotStore>::kinds_of(entry, kinds);
-            kinds[own] = <Self as $crate::DotStore>::KIND;
+            <$inner as $crate::dot_store::DotStore>::kinds_of(entry, kinds);
+            kinds[own] = <Self as $crate::dot_store::DotStore>::KIND;
         }
 
         #[inline]
         fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {
-            <$inner as $crate::DotStore>::weigh(entry, levels)
+            <$inner as $crate::dot_store::DotStore>::weigh(entry, levels)
         }
 
         #[inline]
-        fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), $crate::Unreadable> {
-            <$inner as $crate::DotStore>::check_readable(entry, is_in_struct)
+        fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), $crate::values::Unreadable> {
+            <$inner as $crate::dot_store::DotStore>::check_readable(entry, is_in_struct)
         }
 
         #[inline]
-        fn prune(&mut self, dot: $crate::Dot, place: &Self::Place) {
+        fn prune(&mut self, dot: $crate::clocks::Dot, place: &Self::Place) {
             self.$field.prune(dot, place);
         }
 
         #[inline]
-        fn prune_run(&mut self, dots: $crate::DotRun, place: &Self::Place) {
+        fn prune_run(&mut self, dots: $crate::clocks::DotRun, place: &Self::Place) {
             self.$field.prune_run(dots, place);
         }
 
         fn span(entry: &Self::Entry) -> u64 {
-            <$inner as $crate::DotStore>::span(entry)
+            <$inner as $crate::dot_store::DotStore>::span(entry)
         }
 
-        fn take_back(&mut self, dots: $crate::DotRun, place: &Self::Place) {
+        fn take_back(&mut self, dots: $crate::clocks::DotRun, place: &Self::Place) {
             self.$field.take_back(dots, place);
         }
 
@@ -369,9 +370,9 @@ macro_rules! store_around {
 
         fn locate(
             &self,
-            dots: $crate::DotRun,
+            dots: $crate::clocks::DotRun,
             place: &Self::Place,
-            visit: &mut dyn FnMut($crate::Extent, $crate::Extent, &str),
+            visit: &mut dyn FnMut($crate::changes::Extent, $crate::changes::Extent, &str),
         ) {
             self.$field.locate(dots, place, visit);
         }
@@ -379,15 +380,15 @@ macro_rules! store_around {
         fn rights_at<'s, 'e>(
             &'s self,
             entry: &'e mut Self::Entry,
-        ) -> Option<(&'s $crate::BoundedCounter, &'e mut $crate::types::counter::Rights)> {
+        ) -> Option<(&'s $crate::types::counter::BoundedCounter, &'e mut $crate::internal::Rights)> {
             self.$field.rights_at(entry)
         }
 
-        fn entry(&self, dot: $crate::Dot, place: &Self::Place) -> Self::Entry {
+        fn entry(&self, dot: $crate::clocks::Dot, place: &Self::Place) -> Self::Entry {
             self.$field.entry(dot, place)
         }
 
-        fn visit(&self, visit: &mut dyn FnMut($crate::DotRun, Self::Place)) {
+        fn visit(&self, visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place)) {
             self.$field.visit(visit);
         }
 
@@ -395,26 +396,35 @@ macro_rules! store_around {
             self.$field.reserve(additional);
         }
 
-        fn observe(&self, entry: &Self::Entry, path: &mut $crate::Path) -> $crate::Observed {
+        fn observe(&self, entry: &Self::Entry, path: &mut $crate::changes::Path) -> $crate::changes::Observed {
             self.$field.observe(entry, path)
         }
 
-        fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut $crate::Undoing) {
+        fn undo(
+            entry: &mut Self::Entry,
+            now: Option<&Self>,
+            removed: Option<&Self>,
+            undoing: &mut $crate::dot_store::Undoing,
+        ) {
             let (now, removed) = (now.map(|store| &store.$field), removed.map(|store| &store.$field));
-            <$inner as $crate::DotStore>::undo(entry, now, removed, undoing);
+            <$inner as $crate::dot_store::DotStore>::undo(entry, now, removed, undoing);
         }
 
         fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
             let inner: alloc::vec::Vec<_> = stores.iter().map(|store| &store.$field).collect();
-            <$inner as $crate::DotStore>::encode_many(&inner, to);
+            <$inner as $crate::dot_store::DotStore>::encode_many(&inner, to);
         }
 
-        fn encode_one(dot: $crate::Dot, entry: &Self::Entry, to: &mut $crate::codec::Encoder<'_>) -> Option<()> {
-            <$inner as $crate::DotStore>::encode_one(dot, entry, to)
+        fn encode_one(
+            dot: $crate::clocks::Dot,
+            entry: &Self::Entry,
+            to: &mut $crate::codec::Encoder<'_>,
+        ) -> Option<()> {
+            <$inner as $crate::dot_store::DotStore>::encode_one(dot, entry, to)
         }
 
-        fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> Option<($crate::Dot, Self::Entry)> {
-            <$inner as $crate::DotStore>::decode_one(from)
+        fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> Option<($crate::clocks::Dot, Self::Entry)> {
+            <$inner as $crate::dot_store::DotStore>::decode_one(from)
         }
 
         fn heap_bytes(&self) -> usize {
@@ -489,9 +499,9 @@ impl<P: Place> Place for Box<P> {
 /// exactly the entries that the removing replica has seen. Concurrent entries stay, and still make sense alone.
 ///
 /// Counters of running totals ([`GCounter`](crate::GCounter), [`PnCounter`](crate::PnCounter),
-/// [`BoundedCounter`](crate::BoundedCounter)) are not removable. A total that is written concurrently with the removal
+/// [`BoundedCounter`](crate::types::counter::BoundedCounter)) are not removable. A total that is written concurrently with the removal
 /// contains the amounts that the removal should have removed. Use [`Counter`](crate::Counter) instead, or a
-/// [`GMap`](crate::GMap), whose keys are never removed.
+/// [`GMap`](crate::types::map::GMap), whose keys are never removed.
 ///
 /// ```compile_fail,E0277
 /// use crdt_core::{Causal, OrMap, PnCounter};

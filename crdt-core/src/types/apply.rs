@@ -8,16 +8,25 @@
 
 use alloc::boxed::Box;
 
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Splice, Step};
 use crate::data::elements::Elements;
 use crate::data::shape::{Shape, Type};
 use crate::state::patch::{Op, UNFIT, Writing, Written};
-use crate::types::list::ItemEntry;
-use crate::types::map::BareMap;
-use crate::types::record::{Name, NodeEntry, Nodes};
+use crate::state::store::{DotStore, Removable};
+use crate::types::Red;
+use crate::types::counter::BoundedCounter;
+use crate::types::flag::DwFlag;
+use crate::types::list::{ItemEntry, Items};
+use crate::types::map::{BareMap, GMap, LwwMap};
+use crate::types::record::{DocumentGrowMap, DocumentList, DocumentMap, Name, NodeEntry, Nodes};
+use crate::types::set::RwSet;
+use crate::types::tree::{DocumentTree, Forest};
+use crate::value::Element;
 use crate::{
-    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentList, DocumentMap, DocumentTree, Dot, DotStore, DwFlag,
-    Edit, EditError, Element, EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, LwwMap, LwwRegister, MvRegister, Node,
-    OrMap, OrSet, PnCounter, Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeMap,
+    Counter, Document, Edit, EditError, EwFlag, GCounter, GSet, LwwRegister, MvRegister, Node, OrMap, OrSet, PnCounter,
+    RichText, Text, Value, WholeMap,
 };
 
 pub(crate) trait Plain: DotStore {
@@ -105,7 +114,9 @@ leaves! {
 impl Plain for BoundedCounter {}
 
 #[cfg(feature = "serde")]
-impl<T: crate::Merge + serde::Serialize + serde::de::DeserializeOwned + 'static> Plain for crate::Merged<T> {
+impl<T: crate::Merge + serde::Serialize + serde::de::DeserializeOwned + 'static> Plain
+    for crate::types::register::Merged<T>
+{
     fn shape() -> Shape {
         Shape { values: Elements::merged::<T>(), ..Shape::new(Type::Of(Self::KIND)) }
     }
@@ -256,7 +267,7 @@ impl<M: Removable> Plain for Forest<M> {
             ([], Op::Rows(parent, index, rows)) => {
                 edit.create_rows(*parent, count(*parent).min(*index), rows, at.times)
             }
-            ([], Op::Create(crate::Parent::Strays, ..)) => edit.create_stray().map(Some),
+            ([], Op::Create(crate::data::parent::Parent::Strays, ..)) => edit.create_stray().map(Some),
             ([], &Op::Create(parent, index, _)) => edit.create(parent, index.min(count(parent))).map(Some),
             ([], &Op::Move(id, parent, index)) => {
                 let stays = edit.view().and_then(|tree| tree.parent(id)) == Some(parent);

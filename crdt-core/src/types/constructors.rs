@@ -1,9 +1,12 @@
 //! `new` for the types that are of use only inside a [`Causal`].
 
 use crate::state::causal::Causal;
-use crate::{
-    Counter, DotStore, DwFlag, Element, EwFlag, GMap, LwwMap, MvRegister, OrMap, OrSet, Removable, RwSet, Text,
-};
+use crate::state::store::{DotStore, Removable};
+use crate::types::flag::DwFlag;
+use crate::types::map::{GMap, LwwMap};
+use crate::types::set::RwSet;
+use crate::value::Element;
+use crate::{Counter, EwFlag, MvRegister, OrMap, OrSet, Text};
 
 macro_rules! constructors {
     ($([$($generics:tt)*] $store:ty;)+) => {$(

@@ -13,7 +13,7 @@ use crate::data::snapshot::Snapshot;
 use crate::{Node, OrSet, Value};
 
 impl Elements {
-    /// Returns the conversion for a [`Merged`](crate::Merged): it accepts the values that `T` can read, and leaves them
+    /// Returns the conversion for a [`Merged`](crate::types::register::Merged): it accepts the values that `T` can read, and leaves them
     /// as they are.
     #[cfg(feature = "serde")]
     pub(crate) fn merged<T: serde::de::DeserializeOwned>() -> Self {

@@ -8,9 +8,13 @@
 //!
 //! `xtask/new_user/misuse` has a program for each message.
 
+use crate::state::store::{DotStore, Removable};
+use crate::types::flag::DwFlag;
+use crate::types::map::{GMap, LwwMap};
+use crate::types::set::RwSet;
+use crate::value::Element;
 use crate::{
-    Causal, Counter, DotStore, DwFlag, Element, EwFlag, GCounter, GMap, GSet, LwwMap, LwwRegister, MvRegister, OrMap,
-    OrSet, PnCounter, Removable, RwSet, Text, VersionVector,
+    Causal, Counter, EwFlag, GCounter, GSet, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text, VersionVector,
 };
 
 macro_rules! hints {

@@ -31,15 +31,17 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Kind};
+use crate::data::change::{Path, Step};
 use crate::data::error::PlainErrorKind;
+use crate::data::parent::Parent;
 use crate::data::shape::{Shape, Type};
 use crate::data::snapshot::Snapshot;
 use crate::plain::Planner;
-use crate::state::patch::Written;
-use crate::state::patch::{Op, Patch, Sweep, Writing};
-use crate::state::store::store_around;
+use crate::state::patch::{Op, Patch, Sweep, Writing, Written};
+use crate::state::store::{DotStore, Removable, store_around};
+use crate::types::record::DocumentMap;
 use crate::types::view::{Stored, View};
-use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, ReplicaId, Step, Timestamp, Value};
+use crate::{Edit, EditError, ReplicaId, Timestamp, Value};
 
 /// Like [`Json`], but of two objects or arrays that are created concurrently at one place, one wins whole. Neither type
 /// reads the data of the other.
@@ -63,7 +65,7 @@ use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Rep
 /// # Ok::<(), EditError>(())
 /// ```
 ///
-/// **Changes.** The path of a [`Change`](crate::Change) follows the stored layout. [`place_of`](Self::place_of)
+/// **Changes.** The path of a [`Change`](crate::changes::Change) follows the stored layout. [`place_of`](Self::place_of)
 /// converts it to the path that you should read again.
 ///
 /// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister). A new array of up to 1,000 numbers, even a nested
@@ -78,7 +80,7 @@ pub struct WholeJson {
 }
 
 impl WholeJson {
-    /// Turns the path of a [`Change`](crate::Change) into the keys and items that a reader sees. Paths outside this type stay.
+    /// Turns the path of a [`Change`](crate::changes::Change) into the keys and items that a reader sees. Paths outside this type stay.
     #[must_use]
     pub fn place_of(path: &[Step]) -> Path {
         let marker = Step::Key(shown::marker());
@@ -128,7 +130,7 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
 /// # Ok::<(), EditError>(())
 /// ```
 ///
-/// **Changes.** A [`Change`](crate::Change) names a place by keys and items, and has its scalar, or `{}` or `[]`. An edit under a key
+/// **Changes.** A [`Change`](crate::changes::Change) names a place by keys and items, and has its scalar, or `{}` or `[]`. An edit under a key
 /// that was removed at the same time is reported too, though [`get`](Self::get) does not show it.
 ///
 /// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister). A call takes time in the size of the value that it names.

@@ -13,9 +13,10 @@
 //! bytes.rs   the bytes
 //! ```
 
+use crate::Edit;
+use crate::state::store::Removable;
 use crate::types::map::BareMap;
 use crate::types::sequence::Name;
-use crate::{Edit, Removable};
 
 mod aside;
 mod bytes;
@@ -31,8 +32,7 @@ mod store;
 mod tests;
 mod visibility;
 
-#[doc(hidden)]
-pub use entry::{ItemEntry, ItemPlace};
+pub(crate) use entry::{ItemEntry, ItemPlace};
 pub use items::Items;
 pub(crate) use rule::{Remains, Rule};
 
@@ -40,7 +40,7 @@ pub(crate) use rule::{Remains, Rule};
 ///
 /// Items stay in the order in which they were put. What one replica inserts at a place stays together. An item is there
 /// from its insertion to its removal, even if nothing is in it. A removal wins over a concurrent edit of the item, which
-/// is then hidden, and reported as a [conflict](crate::Conflict).
+/// is then hidden, and reported as a [conflict](crate::conflicts::Conflict).
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -82,7 +82,7 @@ pub(crate) use rule::{Remains, Rule};
 /// the item, and five bytes; if it was moved, about eight more. There are no tombstones. Edits that a removal had not seen
 /// stay stored until a replica next inserts, moves or removes an item.
 ///
-/// **Limits.** If you use [undo](crate::History), merge deltas in causal order, as crdt-sync does. A replica that
+/// **Limits.** If you use [undo](crate::undo::History), merge deltas in causal order, as crdt-sync does. A replica that
 /// receives an edit of a restored item before the undo treats the item as removed, and may drop that edit.
 ///
 /// An item that a `List` of release `90405b14` or earlier has inserted keeps its rule: an edit that its removal had not

@@ -5,17 +5,14 @@ mod expiring_map;
 mod grow_map;
 mod lww_map;
 pub(crate) mod marked;
-mod or_map;
+pub(crate) mod or_map;
 mod slot_map;
 mod whole_map;
 
-#[doc(hidden)]
-pub use bare_map::BareMap;
+pub(crate) use bare_map::BareMap;
 pub use expiring_map::ExpiringMap;
 pub use grow_map::GMap;
 pub use lww_map::LwwMap;
-#[doc(hidden)]
-pub use or_map::MarkedEntry;
 pub use or_map::OrMap;
 pub use slot_map::SlotMap;
 pub use whole_map::WholeMap;

@@ -5,9 +5,9 @@ use core::ops::{Deref, DerefMut};
 
 use alloc::vec::Vec;
 
+use crate::Edit;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::state::store::store_around;
-use crate::{DotStore, Edit};
+use crate::state::store::{DotStore, store_around};
 
 /// Data that only edits in one agreed order can write. All replicas read it, and edit everything beside it on their own.
 ///

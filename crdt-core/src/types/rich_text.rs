@@ -18,7 +18,7 @@ mod assign;
 pub(crate) mod blocks;
 mod bytes;
 mod edit;
-mod first;
+pub(crate) mod first;
 mod flow;
 #[cfg(feature = "markdown")]
 pub(crate) mod formats;
@@ -44,13 +44,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use edit::FlowEdit;
-#[doc(hidden)]
-pub use first::Rewrite;
+pub(crate) use first::Rewrite;
 pub use flow::{Flow, Mark, Passage};
 pub use id::FlowId;
 pub use parts::ATTRIBUTE_BYTES_MAX;
-#[doc(hidden)]
-pub use store::RichTextEntry;
 pub use style::Expand;
 pub use table::{Axis, Table};
 
@@ -97,7 +94,7 @@ pub const EMBED: char = '\u{fffc}';
 /// assert_eq!(a.main().text().slice(bold.range.clone()), "milkshake");
 /// ```
 ///
-/// **Changes.** A [`Change`](crate::Change) has the id of the flow as the last key of its path, the splices of the flow's
+/// **Changes.** A [`Change`](crate::changes::Change) has the id of the flow as the last key of its path, the splices of the flow's
 /// text, and the [revisions](Self::revision) before and after. [`changed_since`](Self::changed_since) says which blocks to draw again.
 ///
 /// **Cost.** It costs as much as a `Text`, plus one entry for each mark and attribute. An edit also reads the marks at

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
 use crate::collections::slab::Slab;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, DotRun};
 
 /// Entries of one place, each under its dot. One needs no allocation; each of a thousand concurrent ones costs as much
 /// to put in or take out as the first.

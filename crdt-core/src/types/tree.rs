@@ -13,8 +13,11 @@
 //! bytes.rs     the bytes
 //! ```
 
+use crate::Edit;
+use crate::clock::dot::Dot;
+use crate::state::store::Removable;
 use crate::types::map::BareMap;
-use crate::{DocumentItem, Dot, Edit, Removable};
+use crate::types::record::DocumentItem;
 
 mod bytes;
 mod edit;
@@ -29,7 +32,7 @@ mod undo;
 mod visibility;
 
 pub use crate::data::parent::Parent;
-pub use entry::{TreeEntry, TreePlace};
+pub(crate) use entry::{TreeEntry, TreePlace};
 pub use forest::Forest;
 
 /// An ordered tree with movable nodes, for outlines or folders. Each node holds a data type, and keeps its id and its
@@ -85,7 +88,7 @@ pub use forest::Forest;
 pub type Tree<V> = Forest<BareMap<(), V>>;
 
 /// A [`Tree`] whose nodes have types that are known only at run time. A node holds what an item of a
-/// [`DocumentList`](crate::DocumentList) does.
+/// [`DocumentList`](crate::types::record::DocumentList) does.
 pub type DocumentTree = Forest<DocumentItem>;
 
 impl<V: Removable> Tree<V> {

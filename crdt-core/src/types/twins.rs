@@ -6,8 +6,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use crate::Element;
 use crate::codec::DEPTH_MAX;
+use crate::value::Element;
 
 /// A key above this many bytes is worth a mark.
 const LONG_BYTES: usize = 256;

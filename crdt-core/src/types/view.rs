@@ -11,16 +11,20 @@ use core::any::Any;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
-use crate::data::parent::TOPS;
+use crate::data::change::Step;
+use crate::data::parent::{Parent, TOPS};
 use crate::data::shape::{Shape, Type};
 use crate::data::snapshot::{Snapshot, parse_id, spell_id};
 use crate::state::bytes::recode;
+use crate::state::store::DotStore;
 use crate::types::json::shown::{Container, Shown};
-use crate::types::record::Slot;
-use crate::{
-    Document, DocumentList, DocumentMap, DocumentTree, Dot, DotSet, DotStore, Kind, Node, Parent, RichText, Step, Value,
-};
+use crate::types::record::{DocumentList, DocumentMap, Slot};
+use crate::types::tree::DocumentTree;
+use crate::{Document, Node, RichText, Value};
 
 /// What is stored at a place.
 #[derive(Clone, Copy)]
@@ -170,7 +174,7 @@ impl<'a> View<'a> {
         // JavaScript and JSON cannot tell the key 2 from 2.0.
         self.exactly_below(step).or_else(|| match step {
             Step::Key(Value::Int(int)) if self.shape.keys == crate::data::shape::Keys::Number => {
-                self.exactly_below(&Step::Key(crate::Float::new(*int as i64 as f64)?.into()))
+                self.exactly_below(&Step::Key(crate::value::Float::new(*int as i64 as f64)?.into()))
             }
             Step::Key(key @ Value::Float(_)) if !self.shape.key_type.is_any() => {
                 self.exactly_below(&Step::Key(crate::value::convert::integer(key)?.into()))

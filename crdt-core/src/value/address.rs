@@ -9,7 +9,8 @@ use core::str::FromStr;
 
 use alloc::string::ToString;
 
-use crate::{Element, Value};
+use crate::Value;
+use crate::value::Element;
 
 fn to_text(address: &impl Display) -> Value {
     Value::Text(address.to_string())

@@ -1,6 +1,7 @@
 //! Values for Rust types that spell them in another way.
 
-use crate::{Element, Float, Value};
+use crate::Value;
+use crate::value::{Element, Float};
 
 /// Converts a value to a Rust type, from any of its spellings, such as `2.0` for `2`. The small build saves the code
 /// for other spellings.

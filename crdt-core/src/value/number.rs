@@ -6,8 +6,8 @@ use serde::de::{Deserializer, Error, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
 
-use crate::Float;
 use crate::codec::DecodeErrorKind;
+use crate::value::Float;
 
 pub(crate) fn serialize<S: Serializer>(int: &i128, to: S) -> Result<S::Ok, S::Error> {
     Int(*int).serialize(to)

@@ -8,8 +8,11 @@ use core::fmt;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
-use crate::{Causal, Delta, DotSet, DotStore, Merge as _, Summary};
+use crate::state::causal::Summary;
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Merge as _};
 
 /// Saved versions of one state. It holds each entry once, however many versions have it.
 ///

@@ -2,10 +2,15 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::state::indexed::runs_among;
-use crate::{Causal, Document, Dot, DotRun, DotSet, DotStore, Edit, Element, GSet, Path, Step, Text, Value, Writer};
+use crate::state::store::DotStore;
+use crate::value::Element;
+use crate::{Causal, Document, Edit, GSet, Text, Value, Writer};
 
 /// The field of a document in which users sign in.
 const FIELD: &str = "$authors";
@@ -122,7 +127,7 @@ impl<S: DotStore> Edit<'_, S> {
             (field.as_str() == FIELD).then_some((run.last(), user.is_empty()))
         };
         let mut own = DotSet::new();
-        own.insert_run(writer, 1, crate::COUNTER_MAX);
+        own.insert_run(writer, 1, crate::clock::dot::COUNTER_MAX);
         let Some((claim, is_nobody)) = runs_among(held, &own).into_iter().rev().find_map(claim_in) else { return };
         if is_nobody || !earlier.contains(claim) {
             return;

@@ -9,9 +9,12 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool, Version};
-use crate::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crate::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids};
 use crate::collections::hash::xxh3_64;
-use crate::{Canonical as _, Causal, DecodeError, DecodeErrorKind, DotStore, Summary};
+use crate::state::bytes::Canonical as _;
+use crate::state::causal::Summary;
+use crate::state::store::DotStore;
+use crate::{Causal, DecodeError};
 
 const FORMAT: u8 = 0xA1;
 

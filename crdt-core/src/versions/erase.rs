@@ -6,11 +6,15 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
+use crate::Causal;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::small::BTreeMap;
-use crate::state::query::Detail;
-use crate::state::query::Sharers;
+use crate::data::change::{Observed, Path, Step};
+use crate::state::query::{Detail, Sharers};
+use crate::state::store::DotStore;
 use crate::visibility::{Located, PackedArrays};
-use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step};
 
 impl<S: DotStore> Archive<S> {
     /// Erases from all versions what `state` has seen and no longer shows, at and below a path. So delete something in the state
@@ -62,7 +66,7 @@ impl<S: DotStore> Archive<S> {
     }
 
     /// Erases the entries that `state` has never held, at any path, and returns their number. Their edits have not arrived, or were
-    /// [reissued](crate::Checkpoint) since. So [`erase`](Self::erase) can't tell whether they were deleted.
+    /// [reissued](crate::internal::Checkpoint) since. So [`erase`](Self::erase) can't tell whether they were deleted.
     pub fn erase_unknown(&mut self, state: &Causal<S>) -> u64 {
         let mut count = 0;
         for pool in &mut self.pools {

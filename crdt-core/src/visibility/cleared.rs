@@ -22,14 +22,19 @@ use alloc::vec::Vec;
 use super::removals::Removals;
 use super::stored::StoredEdit;
 use super::{Action, Conflict, ConflictKind, ConflictWatch, Located, add_affected, part_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, set_of};
 use crate::state::marks::Event;
 use crate::state::query::Detail;
+use crate::state::store::DotStore;
 use crate::types::json::shown::is_of_seed;
-use crate::{Causal, Dot, DotSet, DotStore, Kind, Path, ReplicaId, Step, Value};
+use crate::{Causal, ReplicaId, Value};
 
 /// What a replica knows of the sender of a delta.
 #[doc(hidden)]

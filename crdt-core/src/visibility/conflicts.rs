@@ -17,11 +17,16 @@ use alloc::vec::Vec;
 use super::cleared::Merged;
 use super::removals::Removals;
 use super::{Action, Located, Sender, add_affected, part_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::Path;
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::Indexed;
 use crate::state::query::Detail;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Merge as _, Path};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Merge as _};
 
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
 ///
@@ -52,7 +57,7 @@ pub struct Conflict {
     pub written: Snapshot,
     /// What shows instead, in the same form.
     pub shown: Snapshot,
-    /// A dot of the hidden edit. [`Authors`](crate::Authors) leads from it to a user.
+    /// A dot of the hidden edit. [`Authors`](crate::archive::Authors) leads from it to a user.
     pub dot: Dot,
     /// A dot of the edit that hides it, if that is known.
     pub winner: Option<Dot>,
@@ -66,7 +71,7 @@ pub struct Conflict {
 #[non_exhaustive]
 pub enum ConflictKind {
     /// A concurrent write has won, against another write or against the removal of a value. A replica of crdt-sync also reports an
-    /// edited field in this way when another result of a [`Migration`](crate::Migration) has replaced it.
+    /// edited field in this way when another result of a [`Migration`](crate::migrations::Migration) has replaced it.
     Overruled,
     /// What it was written in was removed or replaced.
     Removed,

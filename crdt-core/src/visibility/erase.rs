@@ -19,11 +19,16 @@
 use alloc::vec::Vec;
 
 use super::{Located, Verdict};
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
-use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Edit, Merge as _, ReplicaId, Writer};
 
 /// The fields that the library itself keeps in a document. No shape has them, and they hold no deleted data.
 const INTERNAL_FIELDS: [&str; 3] = ["$authors", "$migrations", crate::Document::VOTERS];

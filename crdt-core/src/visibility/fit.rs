@@ -15,12 +15,17 @@
 
 use alloc::vec::Vec;
 
+use crate::WholeJson;
+use crate::clock::dot::DotRun;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Observed, Path, Step};
 use crate::data::shape::{Shape, Type};
 use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::marks::{Event, KeyMark};
+use crate::state::store::DotStore;
 use crate::types::json::shown::marker;
 use crate::types::json::shown_path;
-use crate::{DotRun, DotSet, DotStore, Kind, Observed, Path, Step, WholeJson};
 
 /// An entry with its path. It stands for a run of dots that show or are hidden together, such as the characters of a
 /// passage.

@@ -5,8 +5,12 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::data::change::Path;
 use crate::state::query::Unfit;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Path, Value};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Value};
 
 /// What another program wrote into a field of a [struct](crate::fields), and the field's type cannot hold. It is stored and passed
 /// on, and reads skip it. To overwrite or remove its place removes it. A commit is refused if it overwrites one, as the

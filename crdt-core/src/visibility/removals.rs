@@ -23,8 +23,12 @@ use spin::Once;
 use super::report::{HiddenRun, dots_of};
 use super::stored::StoredEdit;
 use super::{Conflict, ConflictWatch, Located, add_part};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::data::change::{Path, Step};
+use crate::state::store::DotStore;
 use crate::types::view;
-use crate::{Causal, Dot, DotSet, DotStore, Path, ReplicaId, Step};
+use crate::{Causal, ReplicaId};
 
 /// The most memory that the removals of one watch take.
 const BYTES_MAX: usize = 4 << 20;
@@ -88,7 +92,7 @@ fn is_item_at(path: &[Step], index: usize) -> Option<bool> {
 }
 
 impl ConflictWatch {
-    /// Remembers the [removed entries](crate::Report::removed) of an edit with these dots.
+    /// Remembers the [removed entries](crate::internal::Report::removed) of an edit with these dots.
     #[doc(hidden)]
     pub fn note_removal(&mut self, entries: Vec<u8>, dots: &DotSet, by: Option<Dot>) {
         // One large removal must not push out all others.

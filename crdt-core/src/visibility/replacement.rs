@@ -1,6 +1,6 @@
 //! Reports a whole field in which one result of a migration has replaced another, and writes that field again.
 //!
-//! A *result* is what one run of a [`Migration`](crate::Migration) has written, under a writer id of its own. Of
+//! A *result* is what one run of a [`Migration`](crate::migrations::Migration) has written, under a writer id of its own. Of
 //! concurrent results, one stays and the others are removed. Deletions and moves in a removed result leave no hidden
 //! entry to report, so the report has the whole field. Its edit is a *replacement*: it removes the remaining result
 //! from the field, and writes copies of what the field held before.
@@ -19,10 +19,15 @@ use alloc::vec::Vec;
 
 use super::stored::StoredEdit;
 use super::{Conflict, ConflictKind, ConflictWatch, Located, part_of};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::data::shape::{ANY, Shape, Type};
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::Basis;
-use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Edit, EditError, ReplicaId, Timestamp, Writer};
 
 /// The ids of all results of one migration share this many leading bytes.
 const MIGRATION_PREFIX_BYTES: usize = 8;

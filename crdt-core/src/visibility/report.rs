@@ -21,14 +21,19 @@ use alloc::vec::Vec;
 
 use super::stored::StoredEdit;
 use super::{Conflict, ConflictKind, ConflictWatch, Located, Verdict, part_of};
+use crate::Causal;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, first_entry};
 use crate::state::query::{Detail, Hidden};
+use crate::state::store::DotStore;
 use crate::types::json::shown::is_of_seed;
 use crate::types::json::tuple::tuple_len;
 use crate::types::view;
-use crate::{Causal, Dot, DotRun, DotSet, DotStore, Kind, Path, Step};
 
 /// Entries that no reader sees, under consecutive dots at one place.
 pub(super) struct HiddenRun {

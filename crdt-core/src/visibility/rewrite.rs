@@ -21,12 +21,15 @@ use alloc::vec::Vec;
 use super::cleared::visit_place_of;
 use super::stored::StoredEdit;
 use super::{Action, Conflict, Located, Verdict, add_affected};
-use crate::codec::DEPTH_MAX;
+use crate::clock::dot_set::DotSet;
+use crate::codec::{DEPTH_MAX, Kind};
 use crate::collections::sort::Sort as _;
+use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
 use crate::state::indexed::runs_among;
 use crate::state::query::{Detail, Hidden, Visibility};
-use crate::{Causal, Document, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Document, Edit, EditError, ReplicaId, Timestamp, Writer};
 
 /// The most lost parts of one mark that a dismissal covers. It ends the loop where a peer's mark has the highest rank,
 /// and so cannot be outranked.
@@ -37,7 +40,7 @@ const UNCOVER_ROUNDS_MAX: usize = 4 * DEPTH_MAX;
 
 impl Conflict {
     /// Writes it again as a new edit; see [`Edit::write_again`]. For a form's conflict, a removed item around the path comes back
-    /// with this edit alone, unless [`removed_around`](crate::ConflictWatch::removed_around) has brought it back whole.
+    /// with this edit alone, unless [`removed_around`](crate::conflicts::ConflictWatch::removed_around) has brought it back whole.
     ///
     /// # Errors
     /// As that.
@@ -67,7 +70,7 @@ impl Conflict {
 
 impl<S: DotStore> Edit<'_, S> {
     /// Writes the [`edit`](Conflict::edit) of a conflict again, in place of what shows. An item that it lies in comes back: whole
-    /// if a [`ConflictWatch`](crate::ConflictWatch) saw it go, and else with this edit alone.
+    /// if a [`ConflictWatch`](crate::conflicts::ConflictWatch) saw it go, and else with this edit alone.
     ///
     /// It leaves out a move that would close a cycle or whose parent is gone, and a style whose text is gone.
     ///

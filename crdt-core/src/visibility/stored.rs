@@ -16,7 +16,9 @@
 
 use alloc::vec::Vec;
 
-use crate::{Causal, Dot, DotStore};
+use crate::Causal;
+use crate::clock::dot::Dot;
+use crate::state::store::DotStore;
 
 /// The decoded edit of a report. The table of the module gives the meaning of its fields.
 pub(super) struct StoredEdit<S: DotStore> {

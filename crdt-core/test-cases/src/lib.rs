@@ -45,7 +45,7 @@ macro_rules! law_suite {
 
             #[test]
             fn random_histories() {
-                $core::laws::check::check_plan::<$subject>($core::laws::Plan {
+                $core::laws::check_plan::<$subject>($core::laws::Plan {
                     histories: $crate::env_or("LAWS_HISTORIES", $crate::few_or_full(12, 300)),
                     fresh: $crate::env_or("LAWS_FRESH", 0),
                     ..$core::laws::Plan::from_environment()
@@ -56,7 +56,7 @@ macro_rules! law_suite {
             fn every_short_history() {
                 let depth_max = $crate::env_or("LAWS_DEPTH", $crate::few_or_full(2, 5));
                 let configurations_max = $crate::env_or("LAWS_CONFIGURATIONS", 300);
-                $core::laws::check::check_histories_up_to::<$subject>(depth_max, configurations_max);
+                $core::laws::check_histories_up_to::<$subject>(depth_max, configurations_max);
             }
         }
     )+ };

@@ -2,7 +2,9 @@
 
 use crate::codec::frame::{accepted, assert_explained};
 use crate::replica::{Replica, done};
-use crdt_core::{Anchor, Canonical as _, Causal, Counter, DecodeErrorKind, List, Side, Text};
+use crdt_core::codec::{Canonical as _, DecodeErrorKind};
+use crdt_core::types::{Anchor, Side};
+use crdt_core::{Causal, Counter, List, Text};
 
 fn text(words: &str) -> Replica<Text> {
     let mut replica = Replica::<Text>::new(1);

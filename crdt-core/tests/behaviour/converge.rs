@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::{Replica, done};
+use crdt_core::codec::decode;
 use crdt_core::{
     Causal, Counter, Delta, Document, EwFlag, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, Timestamp,
-    decode,
 };
 use crdt_test_cases::{env_or, few_or_full};
 use quickcheck::{Arbitrary, Gen};
@@ -57,7 +57,7 @@ impl Op {
         }
     }
 
-    fn perform(&self, shopping: &mut <Shopping as crdt_core::DotStore>::Cursor<'_>) {
+    fn perform(&self, shopping: &mut <Shopping as crdt_core::dot_store::DotStore>::Cursor<'_>) {
         let name = |number: &u8| format!("name {number}");
         match self {
             Self::Add(item, amount) => shopping.items().entry(name(item)).add(i64::from(*amount)),

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use crdt_core::types::map::LwwMap;
+use crdt_core::values::{Element, Fields};
 use crdt_core::{
-    Causal, Counter, Custom, Delta, Document, Element, Fields, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
-    ReplicaId, Timestamp, Value, Writer,
+    Causal, Counter, Custom, Delta, Document, LwwRegister, Merge, MvRegister, OrMap, OrSet, ReplicaId, Timestamp,
+    Value, Writer,
 };
 use crdt_test_cases::few_or_full;
 use quickcheck::{Arbitrary, Gen, QuickCheck};

@@ -5,9 +5,12 @@ mod touch;
 
 use std::time::Duration;
 
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::DecodeErrorKind;
+use crdt_core::types::map::GMap;
+use crdt_core::undo::History;
 use crdt_core::{
-    Causal, Counter, DecodeErrorKind, Delta, Document, DotSet, ExpiringMap, GMap, History, List, LwwRegister, Merge,
-    OrMap, OrSet, Text, Timestamp, plain,
+    Causal, Counter, Delta, Document, ExpiringMap, List, LwwRegister, Merge, OrMap, OrSet, Text, Timestamp, plain,
 };
 use serde_json::json;
 

@@ -1,11 +1,12 @@
 //! A form takes away only what its user saw. The laws over random schemas are in the package's `forms.test.mjs`.
 
+use crdt_core::conflicts::{Conflict, ConflictKind, ConflictWatch};
+use crdt_core::dot_store::DotStore;
 use crdt_core::plain::{self, Base, Snapshot};
+use crdt_core::types::map::LwwMap;
 use crdt_core::types::rich_text::Expand;
-use crdt_core::{
-    Conflict, ConflictKind, ConflictWatch, Counter, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text,
-    Timestamp, Tree, Value, WholeList, WholeMap,
-};
+use crdt_core::values::Fields;
+use crdt_core::{Counter, LwwRegister, ReplicaId, RichText, Text, Timestamp, Tree, Value, WholeList, WholeMap};
 
 use crate::replica::Replica;
 
@@ -193,8 +194,8 @@ fn an_overruled_move_is_reported() {
 
     let nodes = ["a", "b", "c"].map(|data| record([("data", data.into())]));
     let form = Form::<Tree<Text>>::open(record([("root", list(nodes))]), |tree| {
-        let ids = Vec::from_iter(tree.view().unwrap().children(crdt_core::Parent::Root));
-        tree.move_to(ids[0], crdt_core::Parent::Node(ids[1]), 0).unwrap();
+        let ids = Vec::from_iter(tree.view().unwrap().children(crdt_core::types::tree::Parent::Root));
+        tree.move_to(ids[0], crdt_core::types::tree::Parent::Node(ids[1]), 0).unwrap();
     });
     let Value::List(mut nodes) = form.snapshot.get("root").unwrap().to_value() else { panic!("an outline is a list") };
     nodes.rotate_left(1);

@@ -22,11 +22,18 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use crate::sample::{Record, Sample};
-use crdt_core::laws::EditWinsList;
+use crdt_core::clocks::{Dot, DotSet, Summary};
+use crdt_core::codec::Canonical;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::EditWinsList;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
+use crdt_core::values::{Element, Fields, Float};
 use crdt_core::{
-    BoundedCounter, Canonical, Causal, Counter, Custom, DecodeError, Delta, Document, Dot, DotSet, DotStore, DwFlag,
-    Edit, Element, EwFlag, Fields, Float, GCounter, GMap, GSet, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
-    PnCounter, ReplicaId, RwSet, Summary, Text, Timestamp, Value, VersionVector, Writer,
+    Causal, Counter, Custom, DecodeError, Delta, Document, Edit, EwFlag, GCounter, GSet, LwwRegister, Merge,
+    MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Text, Timestamp, Value, VersionVector, Writer,
 };
 use serde::{Deserialize, Serialize};
 
@@ -161,7 +168,7 @@ fn shape(number: u8) -> Shape {
     }
 }
 
-impl<V: Sample + crdt_core::Removable> Sample for EditWinsList<V> {
+impl<V: Sample + crdt_core::dot_store::Removable> Sample for EditWinsList<V> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), number / 8);
         let index = usize::from(inner) % len.max(1);
@@ -256,13 +263,13 @@ fn build() -> Vec<Case> {
     cases.sample::<crdt_core::Json>("json");
     cases.sample::<crdt_core::WholeJson>("whole-json");
     cases.store::<Text>("text-that-was-restored", |text, number| {
-        let mut history = crdt_core::History::new(1);
+        let mut history = crdt_core::undo::History::new(1);
         text.push(&format!("é{number}"));
         history.record(text, |text| text.remove(..2)).keep();
         history.undo(text).keep();
     });
     cases.store::<EditWinsList<MvRegister<u64>>>("list-with-kept-items", |list, number| {
-        let mut history = crdt_core::History::new(1);
+        let mut history = crdt_core::undo::History::new(1);
         list.push().write(number);
         history.record(list, |list| list.remove(..1)).keep();
         history.undo(list).keep();

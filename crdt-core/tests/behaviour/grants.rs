@@ -1,6 +1,9 @@
 //! A bounded counter whose bank has granted rights to many visitors.
 
-use crdt_core::{BoundedCounter, Causal, Checkpoint, Delta, DotStore, Merge, ReplicaId, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Checkpoint;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{Causal, Delta, Merge, ReplicaId, Writer};
 
 const VISITORS: usize = 60;
 const MINTED: u64 = 100_000;

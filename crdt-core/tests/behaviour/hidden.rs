@@ -1,10 +1,9 @@
 //! What no reader sees, over random histories: the report of conflicts, writing again, and copies.
 
-use crdt_core::plain;
-use crdt_core::{
-    ConflictKind, ConflictWatch, Json, LwwMap, Merge, RichText, RwSet, Text, Timestamp, Tree, WholeJson, WholeList,
-    WholeMap,
-};
+use crdt_core::conflicts::{ConflictKind, ConflictWatch};
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::{Json, Merge, RichText, Text, Timestamp, Tree, WholeJson, WholeList, WholeMap, plain};
 use crdt_test_cases::few_or_full;
 
 use crate::plain::cases;
@@ -19,7 +18,7 @@ macro_rules! hidden_laws {
             #[test]
             fn hidden_edits_are_told_and_can_be_written_again() {
                 for [common, mine, theirs] in cases(few_or_full(50, 500)) {
-                    let shape = <$store as crdt_core::DotStore>::plain_shape();
+                    let shape = <$store as crdt_core::dot_store::DotStore>::plain_shape();
                     let play = |by: &mut Replica<$store>, numbers: Vec<u8>| {
                         Vec::from_iter(numbers.into_iter().map(|number| by.edit(|at| <$store as Sample>::edit(at, number))))
                     };
@@ -37,9 +36,9 @@ macro_rules! hidden_laws {
                     let mut copy = here.state.without_hidden(&shape);
                     assert_eq!(plain::read(&*copy), plain::read(&*here.state), "a copy");
                     // Moves stay in a copy, and so do marks that show in part.
-                    let shows = |it: &crdt_core::Conflict| {
+                    let shows = |it: &crdt_core::conflicts::Conflict| {
                         let mut without = copy.clone();
-                        without.merge(crdt_core::Delta::retiring(crdt_core::DotSet::new(), [it.dot].into_iter().collect()));
+                        without.merge(crdt_core::Delta::retiring(crdt_core::clocks::DotSet::new(), [it.dot].into_iter().collect()));
                         it.kind == ConflictKind::Styled && plain::read(&*without) != plain::read(&*copy)
                     };
                     assert!(copy.conflicts().iter().all(|it| matches!(it.kind, ConflictKind::Moved | ConflictKind::MovedAgain) || shows(it)));
@@ -74,7 +73,8 @@ hidden_laws! {
 /// A repair has no delta for each edit: it sends the live entries, and retires all other dots.
 #[test]
 fn a_repair_names_the_remover_and_never_another_writer() {
-    use crdt_core::{Causal, Delta, Dot, DotSet, ReplicaId, Writer};
+    use crdt_core::clocks::{Dot, DotSet};
+    use crdt_core::{Causal, Delta, ReplicaId, Writer};
 
     let [mut ada, mut bob, mut carol] = [1, 2, 3].map(|id| Writer::new(ReplicaId::from_u128(id)));
     let mut here = Causal::<WholeMap<String, Text>>::new();
@@ -86,7 +86,7 @@ fn a_repair_names_the_remover_and_never_another_writer() {
     retired.union_with(removal.own());
     let mut repair = Delta::retiring(DotSet::new(), retired);
     let removers = |delta: &Delta<_>| {
-        let mut watch = ConflictWatch::new(<WholeMap<String, Text> as crdt_core::DotStore>::plain_shape());
+        let mut watch = ConflictWatch::new(<WholeMap<String, Text> as crdt_core::dot_store::DotStore>::plain_shape());
         Vec::from_iter(watch.merge(&mut here.clone(), delta).iter().map(|conflict| conflict.winner.map(Dot::replica)))
     };
     assert_eq!(removers(&repair), [Some(ReplicaId::from_u128(2))]);
@@ -124,7 +124,7 @@ fn a_stored_edit_comes_back_with_the_items_that_went_later() {
     });
     let mut there = here.fork(2);
     let _ = here.edit(|board| board.at("week").unwrap().at("monday").unwrap().push(" Bob"));
-    let (mine, shape) = (plain::read(&*here.state), <Board as crdt_core::DotStore>::plain_shape());
+    let (mine, shape) = (plain::read(&*here.state), <Board as crdt_core::dot_store::DotStore>::plain_shape());
     let mut watch = ConflictWatch::new(shape.clone());
     let told = watch.merge(&mut here.state, &there.edit(|board| _ = board.at("week").unwrap().remove("monday")));
     assert_eq!(watch.merge(&mut here.state, &there.edit(|board| _ = board.remove("week"))), []);
@@ -142,14 +142,14 @@ fn a_stored_edit_comes_back_with_the_items_that_went_later() {
 fn a_lost_value_that_an_undo_has_copied_gets_no_report_of_its_own() {
     type Day = crdt_core::LwwRegister<String>;
     let at = |time| Timestamp::new(time, 0);
-    let (mut ann, mut history) = (Replica::<Day>::new(1), crdt_core::History::new(1));
+    let (mut ann, mut history) = (Replica::<Day>::new(1), crdt_core::undo::History::new(1));
     let (mut bob, mut cem) = (ann.fork(2), ann.fork(3));
     let _ = ann.edit(|day| day.write(at(2), "Ann's"));
     ann.state.merge(&bob.edit(|day| day.write(at(1), "Bob's")));
     ann.state.edit(&mut ann.writer, |day| history.record(day, |day| day.write(at(3), "undone"))).1.keep();
     ann.state.edit(&mut ann.writer, |day| history.undo(day)).1.keep();
 
-    let shape = <Day as crdt_core::DotStore>::plain_shape();
+    let shape = <Day as crdt_core::dot_store::DotStore>::plain_shape();
     let mut watch = ConflictWatch::new(shape.clone());
     assert_eq!(watch.look(&ann.state), []);
     let told = watch.merge(&mut ann.state, &cem.edit(|day| day.write(at(4), "Cem's")));
@@ -165,7 +165,7 @@ fn a_lost_value_that_an_undo_has_copied_gets_no_report_of_its_own() {
 #[test]
 fn an_edit_comes_back_with_all_items_around_it_however_their_removals_arrive() {
     type Boards = WholeMap<String, WholeMap<String, WholeMap<String, Text>>>;
-    let new_watch = || ConflictWatch::new(<Boards as crdt_core::DotStore>::plain_shape());
+    let new_watch = || ConflictWatch::new(<Boards as crdt_core::dot_store::DotStore>::plain_shape());
 
     let mut start = Replica::<Boards>::new(1);
     let _ = start.edit(|boards| {

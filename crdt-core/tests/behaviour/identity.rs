@@ -4,9 +4,12 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::replica::{Replica, done, id};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::COUNTER_MAX;
+use crdt_core::types::map::LwwMap;
 use crdt_core::{
-    COUNTER_MAX, Causal, Counter, Delta, Dot, DotSet, Edit, EditError, HybridClock, LwwMap, LwwRegister, Merge,
-    MvRegister, OrMap, OrSet, Timestamp, Writer,
+    Causal, Counter, Delta, Edit, EditError, HybridClock, LwwRegister, Merge, MvRegister, OrMap, OrSet, Timestamp,
+    Writer,
 };
 
 type Tags = OrSet<String>;
@@ -18,7 +21,7 @@ fn run(replica: u128, first: u64, last: u64) -> DotSet {
 }
 
 /// All orders of a few deltas give one state, with and without groups.
-fn settles<S: crdt_core::DotStore + std::fmt::Debug>(deltas: &[Delta<S>]) -> Causal<S> {
+fn settles<S: crdt_core::dot_store::DotStore + std::fmt::Debug>(deltas: &[Delta<S>]) -> Causal<S> {
     let mut expected: Option<Causal<S>> = None;
     let count = deltas.len();
     for start in 0..count {
@@ -111,7 +114,7 @@ fn row_54_a_forged_future_dot_of_a_third_replica_then_its_honest_edit() {
 
 #[test]
 fn row_55_equivocation_is_settled_alike_in_every_type() {
-    fn settle<S: crdt_core::DotStore + std::fmt::Debug>(
+    fn settle<S: crdt_core::dot_store::DotStore + std::fmt::Debug>(
         one: impl FnOnce(&mut S::Cursor<'_>),
         other: impl FnOnce(&mut S::Cursor<'_>),
     ) -> Causal<S> {

@@ -2,8 +2,11 @@
 
 use std::assert_matches;
 
+use crdt_core::changes::{Observed, Step};
 use crdt_core::laws::op::below;
-use crdt_core::{Causal, Edit, EditError, Fields, History, Json, Observed, Step, Timestamp, Value};
+use crdt_core::undo::History;
+use crdt_core::values::Fields;
+use crdt_core::{Causal, Edit, EditError, Json, Timestamp, Value};
 use quickcheck::Gen;
 
 use crate::replica::{Replica, concurrently};

@@ -1,11 +1,13 @@
 //! The key of a struct, a text or a container exists from its creation to its removal.
 
 use crate::replica::{Replica, concurrently, done};
+use crdt_core::changes::Step;
 use crdt_core::conflicts::{ConflictKind, ConflictWatch};
+use crdt_core::dot_store::DotStore;
+use crdt_core::undo::History;
 use crdt_core::values::Float;
 use crdt_core::{
-    Causal, Counter, Delta, Document, DotStore, EwFlag, History, List, Merge, MvRegister, OrMap, ReplicaId, Step, Text,
-    Timestamp, Writer, plain,
+    Causal, Counter, Delta, Document, EwFlag, List, Merge, MvRegister, OrMap, ReplicaId, Text, Timestamp, Writer, plain,
 };
 
 crdt_core::fields! { struct Contact { name: MvRegister<String>, starred: EwFlag } }

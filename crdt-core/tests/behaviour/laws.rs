@@ -1,10 +1,16 @@
 //! Every type under the laws, a line for each: alone where it may stand alone, in a causal store, and nested.
 //! `laws_of_structs.rs` has the typed structs, which the variant `crdt_small` lacks.
 
+use crdt_core::clocks::DotSet;
+use crdt_core::lattice::{Max, Min};
 use crdt_core::laws::{Plain, Store};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Counter, Document, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Max,
-    Min, MvRegister, OrMap, OrSet, PnCounter, RwSet, Text, Timestamp, VersionVector, WholeList, WholeMap,
+    Counter, Document, EwFlag, GCounter, GSet, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text, Timestamp,
+    VersionVector, WholeList, WholeMap,
 };
 
 crdt_test_cases::law_suite! {
@@ -42,7 +48,7 @@ crdt_test_cases::law_suite! {
     map_of_maps_of_maps_of_sets: Store<OrMap<u8, OrMap<u16, OrMap<u8, OrSet<u32>>>>>;
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
-    stored_list_of_registers: Store<crdt_core::laws::EditWinsList<MvRegister<u8>>>;
+    stored_list_of_registers: Store<crdt_core::internal::EditWinsList<MvRegister<u8>>>;
     whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     tree_of_texts: Store<crdt_core::Tree<Text>>;
     json: Store<crdt_core::Json>;

@@ -1,8 +1,9 @@
 //! Typed structs under the laws.
 
 use crdt_core::laws::op::RestoreOp;
-use crdt_core::laws::{Enrolled, Refused, Store, spec};
-use crdt_core::{Counter, EwFlag, History, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text};
+use crdt_core::laws::{Enrolled, Refused, Store};
+use crdt_core::undo::History;
+use crdt_core::{Counter, EwFlag, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text};
 
 crdt_core::fields! {
     /// A struct whose fields are of every sort: nested, multi-valued, and such as may not be removed.
@@ -33,7 +34,7 @@ crdt_core::fields! {
 }
 
 impl Enrolled for Likes {
-    type Spec = spec::Restoring;
+    type Spec = crdt_core::internal::Restoring;
 
     fn perform(likes: &mut Self::Cursor<'_>, op: &RestoreOp) -> Result<(), Refused> {
         let mut history = History::<Self>::new(1);

@@ -1,11 +1,10 @@
 //! What becomes of lists that several people edit at the same time, and of items that they move.
 
 use crate::replica::{Replica, concurrently, done, id};
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
-use crdt_core::{
-    Causal, Counter, DecodeErrorKind, Delta, Document, Dot, Edit, EditError, Kind, List, Merge, Observed, OrMap, Step,
-    Text,
-};
+use crdt_core::changes::{Observed, Step};
+use crdt_core::clocks::Dot;
+use crdt_core::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind};
+use crdt_core::{Causal, Counter, Delta, Document, Edit, EditError, List, Merge, OrMap, Text};
 
 type Lines = List<Text>;
 type Editing<'f> = &'f dyn Fn(&mut Edit<'_, Lines>);

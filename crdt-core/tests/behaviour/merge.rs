@@ -2,9 +2,12 @@
 //! that are true, moves and effects that are complete, two values under one dot.
 
 use crate::replica::{Replica, done, id};
+use crdt_core::changes::{Observed, Path, Step};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{
-    BoundedCounter, Causal, Counter, Delta, Dot, DotSet, EditError, GCounter, GSet, LwwRegister, Merge, Observed,
-    OrMap, OrSet, Path, PnCounter, ReplicaId, Step, Timestamp, Value, VersionVector, Writer,
+    Causal, Counter, Delta, EditError, GCounter, GSet, LwwRegister, Merge, OrMap, OrSet, PnCounter, ReplicaId,
+    Timestamp, Value, VersionVector, Writer,
 };
 use std::collections::HashSet;
 

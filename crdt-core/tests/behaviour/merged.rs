@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crdt_core::laws::op::Put;
-use crdt_core::laws::{Enrolled, Plan, Refused, Store, search, spec};
+use crdt_core::laws::{Enrolled, Plan, Refused, Store, search};
 use crdt_core::textbook::*;
-use crdt_core::{Document, History, Value, plain};
+use crdt_core::undo::History;
+use crdt_core::{Document, Value, plain};
 use crdt_test_cases::few_or_full;
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +51,7 @@ impl Merge for Sorted {
 fields! { struct Bag { elements: Merged<Sorted> } }
 
 impl Enrolled for Bag {
-    type Spec = spec::GrowOnly<u8>;
+    type Spec = crdt_core::internal::GrowOnly<u8>;
 
     fn perform(bag: &mut Self::Cursor<'_>, op: &Put<u8>) -> Result<(), Refused> {
         bag.elements().update(|elements| elements.0 = [op.0].into());

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crdt_core::changes::Step;
+use crdt_core::conflicts::{Conflict, ConflictWatch};
+use crdt_core::dot_store::DotStore;
 use crdt_core::laws::op::below;
-use crdt_core::{
-    Causal, Conflict, ConflictWatch, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId,
-    Step, Text, Timestamp, Writer,
-};
+use crdt_core::migrations::{Migration, Migrator};
+use crdt_core::{Causal, EditError, LwwRegister, Merge, OrSet, ReplicaId, Text, Timestamp, Writer};
 use quickcheck::Gen;
 
 crdt_core::fields! { struct Old { tags: OrSet<u64> } }

@@ -2,9 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crdt_core::prelude::*;
+use crdt_core::changes::Step;
+use crdt_core::clocks::Dot;
+use crdt_core::codec::Canonical;
+use crdt_core::conflicts::ConflictWatch;
+use crdt_core::dot_store::DotStore;
+use crdt_core::lattice::Max;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::types::tree::Parent;
+use crdt_core::undo::History;
+use crdt_core::values::Float;
 use crdt_core::{
-    Canonical, ConflictWatch, DotStore, Edit, EditError, GSet, History, List, LwwMap, Max, OrMap, RwSet, Step,
+    Causal, Counter, Custom, Delta, Document, Edit, EditError, EwFlag, GSet, List, LwwRegister, Merge, MvRegister,
+    OrMap, OrSet, ReplicaId, RichText, Text, Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, Writer, plain,
 };
 use crdt_test_cases::few_or_full;
 use serde::{Deserialize, Serialize};
@@ -88,7 +99,8 @@ fn in_page(page: &mut Edit<'_, Document>, field: u8, number: u8) {
 /// Each edit with types, and the same one without.
 fn in_rust(number: u8, typed: &mut <Typed as DotStore>::Cursor<'_>, twin: &mut Edit<'_, Document>) {
     let pin = Pin { x: float(1.5), stage: None };
-    let (plain, node) = (crdt_core::Element::to_value(&pin), typed.nodes().view().and_then(|tree| tree.ids().next()));
+    let (plain, node) =
+        (crdt_core::values::Element::to_value(&pin), typed.nodes().view().and_then(|tree| tree.ids().next()));
     match (number % 13, node) {
         (0, _) => _ = (typed.zoom().write(NOW, float(3.0)), twin.lww("zoom").write(NOW, float(3.0))),
         (1, _) => _ = (typed.zoom().clear(), twin.lww("zoom").clear()),
@@ -184,7 +196,7 @@ fn floats_that_a_release_stored_as_texts_open_unchanged() {
     }
     let pins = [10.5, 9.5].map(|x| Pin { x: float(x), stage: None });
     let mut old = Replica::<LwwMap<Value, Value>>::new(1);
-    for text in pins.clone().map(|pin| crdt_core::Element::to_value(&Old(pin))) {
+    for text in pins.clone().map(|pin| crdt_core::values::Element::to_value(&Old(pin))) {
         assert!(text.to_json()["x"].is_string() && Max::<Pin>::decode(&text.encode()).is_ok());
         let _ = old.edit(|map| map.insert(NOW, text.clone(), text));
     }
@@ -328,7 +340,7 @@ fn offsets_in_utf16_and_both_spellings_of_an_id_are_understood() {
     let (mut text, mut rich) = (Replica::<Text>::new(1), Replica::<RichText>::new(1));
     let _ = text.edit(|text| text.update("🙂 one two"));
     assert_eq!(text.edit(|text| text.update("🙂 one, two")).entry_count(), 1);
-    let anchor = text.state.anchor_utf16(8, crdt_core::Side::Before);
+    let anchor = text.state.anchor_utf16(8, crdt_core::types::Side::Before);
     let _ = text.edit(|text| text.splice_utf16(3..6, "1"));
     assert_eq!((text.state.resolve_utf16(&anchor), text.state.resolve(&anchor)), (6, 5));
     let _ = rich.edit(|body| {

@@ -158,7 +158,7 @@ impl Merge<&Self> for Four {
 }
 
 impl EnrolledPlain for Four {
-    type Spec = crdt_core::laws::spec::GrowOnly<u64>;
+    type Spec = crdt_core::internal::GrowOnly<u64>;
 
     fn perform(&mut self, _: ReplicaId, op: &Put<u64>) -> Result<Self, Refused> {
         let delta = Self(u64::few().iter().position(|it| *it == op.0).map_or(0, |bit| 1 << bit));

@@ -6,10 +6,11 @@ use std::cmp::Ordering;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::replica::{Replica, done};
-use crdt_core::{
-    Causal, DotStore, Edit, Element, EwFlag, GSet, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, RwSet,
-    Timestamp, Value,
-};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::values::Element;
+use crdt_core::{Causal, Edit, EwFlag, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, Timestamp, Value};
 
 thread_local! {
     /// How many comparisons are left until one panics.

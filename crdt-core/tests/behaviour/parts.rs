@@ -1,10 +1,14 @@
 //! Dots, deltas and stores as parts of something larger, whose table of ids they share.
 
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
-use crdt_core::{
-    BoundedCounter, Causal, Counter, DecodeErrorKind, Delta, DocumentMap, Dot, DotSet, DotStore, Element, EwFlag,
-    GCounter, GMap, GSet, LwwMap, OrMap, OrSet, ReplicaId, RwSet, Timestamp, Value, Writer,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::record::DocumentMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::values::Element;
+use crdt_core::{Causal, Counter, Delta, EwFlag, GCounter, GSet, OrMap, OrSet, ReplicaId, Timestamp, Value, Writer};
 
 use crate::replica::done;
 

@@ -1,7 +1,9 @@
 //! Plain data on typed stores. The laws over random schemas are in the package's `plain.test.mjs`.
 
 use crdt_core::plain::{self, PlainErrorKind, splices_between};
-use crdt_core::{Fields, Json, LwwMap, OrMap, Text, Timestamp, Value, WholeJson, WholeList, WholeMap};
+use crdt_core::types::map::LwwMap;
+use crdt_core::values::Fields;
+use crdt_core::{Json, OrMap, Text, Timestamp, Value, WholeJson, WholeList, WholeMap};
 use unicode_segmentation::UnicodeSegmentation as _;
 
 use crate::replica::{Replica, concurrently};
@@ -153,7 +155,7 @@ fn two_drags_of_a_point_leave_two_numbers() {
 fn a_form_reports_its_change_of_a_removed_item() {
     let texts = |all: &[&str]| Value::List(all.iter().map(|text| (*text).into()).collect());
     let (mut here, shape) =
-        (Replica::<WholeList<Text>>::new(1), <WholeList<Text> as crdt_core::DotStore>::plain_shape());
+        (Replica::<WholeList<Text>>::new(1), <WholeList<Text> as crdt_core::dot_store::DotStore>::plain_shape());
     let _ = here.edit(|list| plain::assign(list, NOW, texts(&["tea", "milk", "rice"])).unwrap());
     let base = plain::read(&*here.state);
     let _ = here.edit(|list| {

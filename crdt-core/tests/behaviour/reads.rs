@@ -1,9 +1,15 @@
 //! Reading each type: what is there, how much of it, and when two of them are equal.
 
 use crate::replica::{concurrently, done, id};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Kind;
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    Causal, Counter, Document, DotSet, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, Kind, LwwMap, LwwRegister,
-    Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Timestamp, Value, Writer,
+    Causal, Counter, Document, Edit, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Timestamp, Value, Writer,
 };
 
 const fn at(ms: u64) -> Timestamp {

@@ -1,6 +1,9 @@
 //! Data that only edits in one order can write.
 
-use crdt_core::{Causal, Counter, Delta, DotStore, EditError, GMap, Merge, MvRegister, OrMap, Red, ReplicaId, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::Red;
+use crdt_core::types::map::GMap;
+use crdt_core::{Causal, Counter, Delta, EditError, Merge, MvRegister, OrMap, ReplicaId, Writer};
 
 type Names = GMap<String, MvRegister<String>>;
 

@@ -105,7 +105,8 @@ fn retiring_each_dot_of_a_document_leaves_its_voters() {
 
 #[test]
 fn no_nested_cursor_removes_the_voters() {
-    use crdt_core::{Document, Dot, Edit};
+    use crdt_core::clocks::Dot;
+    use crdt_core::{Document, Edit};
     let removals: [fn(&mut Edit<'_, Document>, Dot); 4] = [
         |doc, dot| doc.counter("n").retire(dot),
         |doc, dot| doc.record("inner").retire(dot),

@@ -1,10 +1,15 @@
 //! What two people see who edit at the same time: each a sentence, tried in every order and by every way to merge.
 
 use crate::replica::{Replica, concurrently, done, id};
+use crdt_core::changes::{Change, Observed, Step};
+use crdt_core::lattice::{Max, Min};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Causal, Causality, Change, Counter, Document, DwFlag, EditError, EwFlag, GCounter, GMap, GSet,
-    LwwMap, LwwRegister, Max, Merge, Min, MvRegister, Observed, OrMap, OrSet, PnCounter, RwSet, Step, Timestamp, Value,
-    VersionVector,
+    Causal, Causality, Counter, Document, EditError, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap,
+    OrSet, PnCounter, Timestamp, Value, VersionVector,
 };
 
 fn at(ms: u64) -> Timestamp {

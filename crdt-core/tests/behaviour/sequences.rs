@@ -2,10 +2,9 @@
 //! other libraries.
 
 use crate::replica::{Replica, concurrently, done, id};
-use crdt_core::codec::{Decoder, Encoder, Ids};
-use crdt_core::{
-    Causal, DecodeErrorKind, Delta, Document, Edit, EditError, Kind, Merge, Observed, OrMap, Step, Text, Writer,
-};
+use crdt_core::changes::{Observed, Step};
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder, Ids, Kind};
+use crdt_core::{Causal, Delta, Document, Edit, EditError, Merge, OrMap, Text, Writer};
 
 /// Edits a text.
 type Typing<'f> = &'f dyn Fn(&mut Edit<'_, Text>);

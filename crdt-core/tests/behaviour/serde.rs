@@ -2,11 +2,20 @@
 //! must not come in by any of them.
 
 use crate::sample::{Record, Sample};
+use crdt_core::changes::{Change, Extent, Observed, Splice, Step};
+use crdt_core::clocks::{Dot, DotSet, Skew, Summary};
+use crdt_core::codec::{DecodeErrorKind, Kind};
+use crdt_core::internal::{Invalid, Moves};
+use crdt_core::lattice::{Max, Min};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::register::Siblings;
+use crdt_core::types::set::RwSet;
+use crdt_core::values::{Fields, Float};
 use crdt_core::{
-    BoundedCounter, Causal, Causality, Change, Counter, DecodeError, DecodeErrorKind, Delta, Document, Dot, DotSet,
-    DwFlag, EditError, EwFlag, Extent, Fields, Float, GCounter, GMap, GSet, HybridClock, Invalid, Kind, List, LwwMap,
-    LwwRegister, Max, Merge, Min, Moves, MvRegister, Observed, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Siblings,
-    Skew, Splice, Step, Summary, Text, Timestamp, Value, VersionVector, Writer,
+    Causal, Causality, Counter, DecodeError, Delta, Document, EditError, EwFlag, GCounter, GSet, HybridClock, List,
+    LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Text, Timestamp, Value, VersionVector, Writer,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -95,7 +104,7 @@ fn states_and_deltas_of_every_type() {
 
 #[test]
 fn plain_lattices() {
-    there_and_back(&Causal::<Text>::new().anchor(0, crdt_core::Side::After));
+    there_and_back(&Causal::<Text>::new().anchor(0, crdt_core::types::Side::After));
     let mut likes = GCounter::new();
     let mut balance = PnCounter::new();
     let mut seats = BoundedCounter::new();
@@ -188,7 +197,7 @@ fn values_and_changes() {
 #[test]
 fn bounds_are_those_of_the_fields() {
     #[derive(serde::Serialize, serde::Deserialize, PartialEq, Debug)]
-    struct Saved<T: crdt_core::Element> {
+    struct Saved<T: crdt_core::values::Element> {
         state: Causal<OrSet<T>>,
         unsent: Vec<Delta<OrSet<T>>>,
         seen: VersionVector,

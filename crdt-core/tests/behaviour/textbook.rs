@@ -49,18 +49,3 @@ fn methods_of_a_users_own_trait_are_still_found() {
     }
     assert_eq!((OrSet::new().insert(7), GCounter::new().read()), (1, 0));
 }
-
-#[test]
-fn names_of_a_programs_own_stay_unambiguous_beside_the_prelude() {
-    mod own {
-        pub(super) type VersionVector = u8;
-        pub(super) type GCounter = u8;
-        pub(super) type PnCounter = u8;
-        pub(super) type OrMap = u8;
-        pub(super) type Merged = u8;
-    }
-    use crdt_core::prelude::*;
-    use own::*;
-    let all: (VersionVector, GCounter, PnCounter, OrMap, Merged) = (1, 2, 3, 4, 5);
-    assert_eq!(Value::from(all.4), Value::Int(5));
-}

@@ -5,9 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::replica::{Replica, done, id};
+use crdt_core::clocks::DotSet;
+use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{
-    BoundedCounter, Causal, Causality, Counter, Delta, DotSet, EditError, EwFlag, GCounter, HybridClock, LwwRegister,
-    Merge, MvRegister, OrMap, OrSet, PnCounter, Timestamp, VersionVector, Writer,
+    Causal, Causality, Counter, Delta, EditError, EwFlag, GCounter, HybridClock, LwwRegister, Merge, MvRegister, OrMap,
+    OrSet, PnCounter, Timestamp, VersionVector, Writer,
 };
 
 type Tags = OrSet<String>;

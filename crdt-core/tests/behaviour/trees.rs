@@ -2,12 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use crdt_core::changes::{Change, Observed, Step};
+use crdt_core::clocks::Dot;
+use crdt_core::codec::DecodeErrorKind;
+use crdt_core::conflicts::ConflictWatch;
+use crdt_core::dot_store::DotStore as _;
+use crdt_core::internal::Checkpoint;
 use crdt_core::laws::op::{TextOp, TreeOp, below};
 use crdt_core::laws::{self, Step as Turn, Store};
-use crdt_core::{
-    Causal, Change, Checkpoint, ConflictWatch, DecodeErrorKind, Delta, Document, DocumentTree, Dot, DotStore as _,
-    Edit, EditError, History, Observed, Parent, Step, Text, Timestamp, Tree,
-};
+use crdt_core::types::tree::{DocumentTree, Parent};
+use crdt_core::undo::History;
+use crdt_core::{Causal, Delta, Document, Edit, EditError, Text, Timestamp, Tree};
 use quickcheck::{Arbitrary, Gen};
 
 use crate::replica::{Replica, concurrently, id};

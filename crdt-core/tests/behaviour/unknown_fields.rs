@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use crdt_core::clocks::Dot;
+use crdt_core::dot_store::DotStore as _;
 use crdt_core::plain::{ConvertError, Snapshot};
-use crdt_core::prelude::*;
-use crdt_core::{DotStore as _, List, OrMap};
+use crdt_core::{Delta, Document, List, OrMap, Text, Timestamp, Tree, WholeJson, WholeList, WholeMap, plain};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};

@@ -3,11 +3,15 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crdt_core::changes::Step;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{Canonical, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, decode};
+use crdt_core::lattice::{Max, Min};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::values::{Element, Fields, Float};
 use crdt_core::{
-    BoundedCounter, Canonical, Causal, Counter, DecodeErrorKind, Delta, Document, Dot, DotSet, EditError, Element,
-    Fields, Float, GCounter, LwwRegister, Max, Merge, Min, MvRegister, OrSet, PnCounter, ReplicaId, Step, Timestamp,
-    Value, VersionVector, Writer, decode,
+    Causal, Counter, Delta, Document, EditError, GCounter, LwwRegister, Merge, MvRegister, OrSet, PnCounter, ReplicaId,
+    Timestamp, Value, VersionVector, Writer,
 };
 use crdt_test_cases::{env_or, few_or_full};
 

@@ -1,10 +1,12 @@
 //! Saved versions: viewing, comparing, restoring, limits and erasure.
 
+use crdt_core::archive::{Archive, Authors, Retention};
+use crdt_core::changes::Step;
 use crdt_core::laws::op::below;
-use crdt_core::{
-    Archive, Authors, Causal, Document, DocumentItem, Edit, History, Merge, Node, Parent, Retention, Step, Timestamp,
-    Value,
-};
+use crdt_core::types::record::DocumentItem;
+use crdt_core::types::tree::Parent;
+use crdt_core::undo::History;
+use crdt_core::{Causal, Document, Edit, Merge, Node, Timestamp, Value};
 use crdt_test_cases::{env_or, few_or_full};
 use quickcheck::Gen;
 

@@ -1,9 +1,10 @@
 //! Whole lists and maps: named conflicts, undo, sweeping, and the bytes that TypeScript writes, too.
 
 use crate::replica::{Replica, concurrently, done, id};
-use crdt_core::{
-    Causal, Checkpoint, Counter, Delta, Document, DotStore, Edit, History, Merge, MvRegister, Text, WholeList, WholeMap,
-};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Checkpoint;
+use crdt_core::undo::History;
+use crdt_core::{Causal, Counter, Delta, Document, Edit, Merge, MvRegister, Text, WholeList, WholeMap};
 
 crdt_core::fields! { struct Card { title: MvRegister<String>, votes: Counter } }
 crdt_core::fields! { struct Board { cards: WholeList<Card>, notes: WholeMap<String, Text> } }

@@ -6,7 +6,7 @@
 
 use std::env;
 
-use crdt_core::Kind;
+use crdt_core::codec::Kind;
 
 use super::field::{Field, Scale};
 use super::table::{self, Operation, Type, Work};

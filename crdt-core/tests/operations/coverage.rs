@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crdt_core::Kind;
+use crdt_core::codec::Kind;
 
 use super::table::{self, Operation, Work};
 

@@ -2,7 +2,8 @@
 
 use std::hint::black_box;
 
-use crdt_core::{Causal, Delta, Document, EditError, History, Merge, ReplicaId, Writer};
+use crdt_core::undo::History;
+use crdt_core::{Causal, Delta, Document, EditError, Merge, ReplicaId, Writer};
 
 use super::table::{Call, Change, Type, Work};
 use crate::instructions::Meter;

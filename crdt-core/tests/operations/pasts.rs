@@ -2,7 +2,8 @@
 
 use std::hint::black_box;
 
-use crdt_core::{Causal, Document, Edit, History, Merge, Timestamp, Writer};
+use crdt_core::undo::History;
+use crdt_core::{Causal, Document, Edit, Merge, Timestamp, Writer};
 
 use super::field::id;
 use super::table::Call;

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use crdt_core::types::rich_text::{Expand, Flow, FlowEdit, Rewrite, Table};
+use crdt_core::internal::StyleRewrite as Rewrite;
+use crdt_core::types::rich_text::{Expand, Flow, FlowEdit, Table};
 use crdt_core::{Causal, Edit, RichText, Value, Writer};
 
 use super::field::id;

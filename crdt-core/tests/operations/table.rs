@@ -4,10 +4,14 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
-use crdt_core::types::rich_text::{Axis, Expand, FlowId, Rewrite};
-use crdt_core::{
-    Causal, Document, DocumentTree, Dot, Edit, Kind, Merge, Parent, ReplicaId, Siblings, Side, Timestamp, Value,
-};
+use crdt_core::clocks::Dot;
+use crdt_core::codec::Kind;
+use crdt_core::internal::StyleRewrite as Rewrite;
+use crdt_core::types::Side;
+use crdt_core::types::register::Siblings;
+use crdt_core::types::rich_text::{Axis, Expand, FlowId};
+use crdt_core::types::tree::{DocumentTree, Parent};
+use crdt_core::{Causal, Document, Edit, Merge, ReplicaId, Timestamp, Value};
 
 use super::field::id;
 use super::{expiring, pasts, rich, typed};

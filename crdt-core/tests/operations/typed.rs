@@ -1,10 +1,18 @@
 //! The containers of a typed struct, which are not those of a document. Each function fills one, and returns a call of
 //! all its small operations, or of those that concern all of it.
 
-use crdt_core::plain::{Op, Sweep, Writing};
+use crdt_core::changes::Step;
+use crdt_core::clocks::Dot;
+use crdt_core::codec::Kind;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::{Op, Sweep, Writing};
+use crdt_core::lattice::Max;
+use crdt_core::types::map::GMap;
+use crdt_core::types::record::DocumentMap;
+use crdt_core::types::register::Merged;
+use crdt_core::types::tree::Parent;
 use crdt_core::{
-    Causal, Counter, Document, DocumentMap, Dot, DotStore, GMap, Json, Kind, List, Max, Merged, OrMap, Parent, Step,
-    Text, Timestamp, Tree, Value, WholeJson, WholeMap, Writer,
+    Causal, Counter, Document, Json, List, OrMap, Text, Timestamp, Tree, Value, WholeJson, WholeMap, Writer,
 };
 
 use super::field::id;

@@ -1,7 +1,8 @@
 //! Replicas for tests that read like stories.
 #![allow(dead_code, reason = "each test file uses its part")]
 
-use crdt_core::{Causal, Delta, DotStore, Merge, ReplicaId, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Delta, Merge, ReplicaId, Writer};
 
 /// The id of the replica with this number; ids are ordered as numbers are.
 pub(crate) fn id(number: u128) -> ReplicaId {

@@ -2,9 +2,15 @@
 //! edits meet.
 #![allow(dead_code, unreachable_pub, reason = "every test that includes this uses a part of it")]
 
+use crdt_core::dot_store::{DotStore, Removable};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
+use crdt_core::types::tree::Parent;
 use crdt_core::{
-    BoundedCounter, Counter, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, Parent, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Tree, Value, WholeMap,
+    Counter, Edit, EwFlag, GCounter, GSet, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Text,
+    Timestamp, Tree, Value, WholeMap,
 };
 use std::fmt::Debug;
 
@@ -116,7 +122,7 @@ impl Sample for Counter {
     }
 }
 
-impl<T: crdt_core::Element + Few> Sample for LwwRegister<T> {
+impl<T: crdt_core::values::Element + Few> Sample for LwwRegister<T> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         match number % 5 {
             0 => {
@@ -127,7 +133,7 @@ impl<T: crdt_core::Element + Few> Sample for LwwRegister<T> {
     }
 }
 
-impl<T: crdt_core::Element + Few> Sample for MvRegister<T> {
+impl<T: crdt_core::values::Element + Few> Sample for MvRegister<T> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         match number % 5 {
             0 => {
@@ -160,13 +166,13 @@ impl Sample for DwFlag {
     }
 }
 
-impl<T: crdt_core::Element + Few> Sample for GSet<T> {
+impl<T: crdt_core::values::Element + Few> Sample for GSet<T> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         at.insert(T::few(number));
     }
 }
 
-impl<T: crdt_core::Element + Few> Sample for OrSet<T> {
+impl<T: crdt_core::values::Element + Few> Sample for OrSet<T> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         match number % 8 {
             0..4 => {
@@ -182,7 +188,7 @@ impl<T: crdt_core::Element + Few> Sample for OrSet<T> {
     }
 }
 
-impl<T: crdt_core::Element + Few> Sample for RwSet<T> {
+impl<T: crdt_core::values::Element + Few> Sample for RwSet<T> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         match number % 8 {
             0..4 => {
@@ -227,7 +233,7 @@ impl Sample for crdt_core::Json {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let pointer = ["/a", "/a/0", "/a/0/0", "/b", "/b/0"][usize::from(number % 5)];
         let scalar = Value::from(String::few(number));
-        let object = Value::Record(crdt_core::Fields::new([("0", scalar.clone())]).unwrap());
+        let object = Value::Record(crdt_core::values::Fields::new([("0", scalar.clone())]).unwrap());
         // Refused if its object or array is not there, which changes nothing.
         match number / 5 % 7 {
             0 => _ = at.remove(pointer),
@@ -241,8 +247,8 @@ impl Sample for crdt_core::Json {
 impl Sample for crdt_core::WholeJson {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let pointer = ["/a", "/a/0", "/a/0/0", "/b", "/b/1"][usize::from(number % 5)];
-        let pair = Value::List(vec![number.into(), Value::Float(crdt_core::Float::new(0.25).unwrap())]);
-        let object = Value::Record(crdt_core::Fields::new([("0", String::few(number).into())]).unwrap());
+        let pair = Value::List(vec![number.into(), Value::Float(crdt_core::values::Float::new(0.25).unwrap())]);
+        let object = Value::Record(crdt_core::values::Fields::new([("0", String::few(number).into())]).unwrap());
         // Refused if its object or array is not there, which changes nothing.
         match number / 5 % 8 {
             0 => _ = at.remove(pointer),
@@ -309,7 +315,7 @@ impl<V: Sample + Removable> Sample for Tree<V> {
 
 impl<K, V> Sample for OrMap<K, V>
 where
-    K: crdt_core::Element + Few,
+    K: crdt_core::values::Element + Few,
     V: Sample + Removable,
 {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
@@ -325,7 +331,7 @@ where
     }
 }
 
-impl<K: crdt_core::Element + Few, V: Sample> Sample for GMap<K, V> {
+impl<K: crdt_core::values::Element + Few, V: Sample> Sample for GMap<K, V> {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         V::edit(&mut at.at(K::few(number % 3)), number / 3);
     }
@@ -333,8 +339,8 @@ impl<K: crdt_core::Element + Few, V: Sample> Sample for GMap<K, V> {
 
 impl<K, T> Sample for LwwMap<K, T>
 where
-    K: crdt_core::Element + Few,
-    T: crdt_core::Element + Few,
+    K: crdt_core::values::Element + Few,
+    T: crdt_core::values::Element + Few,
 {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let key = K::few(number / 2 % 2 + 1);

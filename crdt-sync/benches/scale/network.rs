@@ -5,9 +5,12 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+use crdt_sync::access::Role;
 use crdt_sync::crdt_core::{OrSet, ReplicaId};
-use crdt_sync::sim::Chance;
-use crdt_sync::{Config, LinkKind, Loaded, Now, PeerId, Replica, Role, ScopeId, Steady, Wall};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 
 /// How long a frame is on its way.
 pub(crate) const ROUND_MS: u64 = 10;

@@ -48,7 +48,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Instant;
 
-use crdt_core::{DotStore, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::dot_store::DotStore;
 
 use self::any::AnyReplica;
 use self::calls::{Answering, Calls};
@@ -66,8 +67,7 @@ use self::turns::Turns;
 use self::watch::Watch;
 use self::workers::Workers;
 pub(crate) use crate::platform::{load, random, watch};
-use crate::types::NodeError;
-use crate::types::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
+use crate::types::{Durability, Event, Limits, NodeError, Now, PeerId, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}

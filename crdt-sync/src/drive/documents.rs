@@ -31,7 +31,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::Kind;
+use crdt_core::codec::Kind;
 use tokio::runtime::{Builder, Runtime};
 
 pub use self::data::DocSnapshot;

@@ -48,7 +48,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 pub use self::log::{Engine, EngineError, Page, Pages, Reply};
 #[cfg(feature = "engine-nats")]

@@ -35,8 +35,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
+use crdt_core::clocks::DotSet;
+use crdt_core::conflicts::Conflict;
+use crdt_core::migrations::{Migration, Migrator};
 use crdt_core::plain::Shape;
-use crdt_core::{Causal, Conflict, DotSet, Migration, Migrator, ReplicaId, Timestamp};
+use crdt_core::{Causal, ReplicaId, Timestamp};
 
 use self::acking::Home;
 use self::any::{AnyNode, Threads};
@@ -52,7 +55,7 @@ use crate::storage::Storage;
 use crate::types::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
 
-/// A running replica: a [`Replica`](crate::Replica) with its store, its clock and its links (feature `drive`). This is the type that
+/// A running replica: a [`Replica`](crate::sans_io::Replica) with its store, its clock and its links (feature `drive`). This is the type that
 /// a [service](crate::service) uses.
 ///
 /// Begin with [`open`](Self::open), [`edit`](Self::edit), [`read`](Self::read), [`health`](Self::health) and [`close`](Self::close).
@@ -131,13 +134,14 @@ impl<S: Data> Node<S> {
     /// Wait for the returned [`Pending`] to know that the edit is on disk. It resolves to the return value of the
     /// closure. Dropping it does not undo the edit.
     ///
-    /// If the edit is refused, for example with [`EditError::Busy`](crate::EditError::Busy), the data does not change
+    /// If the edit is refused, for example with [`EditError::Busy`](crate::sans_io::EditError::Busy), the data does not change
     /// and [`Pending`] resolves to the error.
     ///
-    /// To undo edits later, record them in a [`History`](crdt_core::History):
+    /// To undo edits later, record them in a [`History`](crdt_core::undo::History):
     ///
     /// ```
-    /// # use crdt_core::{History, Text};
+    /// # use crdt_core::undo::History;
+    /// # use crdt_core::Text;
     /// # use crdt_sync::{Config, MemoryStorage, ScopeId, drive::Node};
     /// # let node = Node::<Text>::open(MemoryStorage::new(), Config::new(ScopeId::from_bytes([1; 16])))?;
     /// let mut history = History::new(100);
@@ -181,7 +185,7 @@ impl<S: Data> Node<S> {
         }
     }
 
-    /// A timestamp for the next write to an [`LwwRegister`](crdt_core::LwwRegister) or [`LwwMap`](crdt_core::LwwMap).
+    /// A timestamp for the next write to an [`LwwRegister`](crdt_core::LwwRegister) or [`LwwMap`](crdt_core::types::map::LwwMap).
     ///
     /// It is later than every timestamp that this node has issued, and later than those of all edits that peers have
     /// pushed to it. There are two exceptions: edits from peers whose clocks are ahead by more than

@@ -27,7 +27,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //! [`Rules::parse`] reads the same from a file. Names of data and of users are your own labels: nobody checks what a closure
-//! touches. Declare data as [`Red`](crdt_core::Red) if only commits may write it.
+//! touches. Declare data as [`Red`](crdt_core::types::Red) if only commits may write it.
 //!
 //! With the feature `metrics`, calls count in `crdt_sync_policy_calls` (labels `rule`, and `outcome`: met, late, weaker,
 //! failed) and in the histogram `crdt_sync_policy_seconds` (label `rule`). With `tracing`, a rule warns when it starts to

@@ -1,6 +1,9 @@
 //! The operations of the protocol on checkpoints.
 
-use crdt_core::{Checkpoint, Dot, DotRun, DotStore, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotRun};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Checkpoint;
+use crdt_core::{ReplicaId, Writer};
 
 use super::{Holds, Model};
 

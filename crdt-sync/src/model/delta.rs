@@ -5,10 +5,12 @@
 
 use core::any::Any;
 
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{Encoder, Kind};
 #[cfg(feature = "drive")]
-use crdt_core::Mismatch;
-use crdt_core::codec::Encoder;
-use crdt_core::{Delta, DotSet, DotStore, Kind, Merge as _};
+use crdt_core::conflicts::Mismatch;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Delta, Merge as _};
 
 use super::{Constructors, Holds, Model, data_type};
 

@@ -4,7 +4,9 @@
 
 use core::any::Any;
 
-use crdt_core::{Delta, DotStore, EditOptions, Report, Reporting, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::{EditOptions, Report, Reporting};
+use crdt_core::{Delta, Writer};
 
 use super::delta::fits;
 use super::{Holds, Model};
@@ -22,7 +24,7 @@ pub(crate) enum Effect<'r> {
         /// What to report.
         reporting: Option<Reporting>,
         report: &'r mut Report,
-        /// An `Option` that gets the edit's [`Rollback`](crdt_core::Rollback), whose type only the editor knows.
+        /// An `Option` that gets the edit's [`Rollback`](crdt_core::internal::Rollback), whose type only the editor knows.
         rollback: Option<&'r mut dyn Any>,
     },
     /// The edit is rolled back, and only its delta remains.

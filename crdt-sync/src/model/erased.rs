@@ -3,10 +3,13 @@
 use core::any::Any;
 use core::fmt;
 
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{Encoder, Kind};
 #[cfg(feature = "drive")]
-use crdt_core::Mismatch;
-use crdt_core::codec::Encoder;
-use crdt_core::{Causal, Checkpoint, Delta, DotSet, DotStore, Kind};
+use crdt_core::conflicts::Mismatch;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Checkpoint;
+use crdt_core::{Causal, Delta};
 
 use super::{CheckpointOps, Constructors, DeltaOf, DeltaOps, Holds, Model, StateOf, StateOps};
 

@@ -3,8 +3,9 @@
 //! An *entry* is one value of the state with its keys, and its *weight* is an estimate of their bytes. The letters of a
 //! text that were typed in a row form a *run*, which is visited as one entry with many dots.
 
-use crdt_core::codec::DEPTH_MAX;
-use crdt_core::{Causal, DotStore, Kind};
+use crdt_core::Causal;
+use crdt_core::codec::{DEPTH_MAX, Kind};
+use crdt_core::dot_store::DotStore;
 
 /// About what a map takes for one value beside its weight, if it has no spare capacity.
 pub(crate) const VALUE_BYTES: usize = 150;

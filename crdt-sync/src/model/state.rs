@@ -3,10 +3,14 @@
 use core::any::Any;
 use std::borrow::Cow;
 
-use crdt_core::{
-    BoundedCounter, Causal, Change, Checkpoint, Conflict, ConflictWatch, Delta, Document, Dot, DotSet, DotStore,
-    EditError, Merge as _, Migration, Moves, Outline, Path, ReplicaId, Sender, Writer,
-};
+use crdt_core::changes::{Change, Path};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::conflicts::{Conflict, ConflictWatch, Sender};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::{Checkpoint, Moves, Outline};
+use crdt_core::migrations::Migration;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{Causal, Delta, Document, EditError, Merge as _, ReplicaId, Writer};
 
 use super::delta::fits;
 #[cfg(feature = "relay")]
@@ -76,7 +80,7 @@ pub trait StateOps<M: Model>: Any {
     /// Calls [`ConflictWatch::complete`].
     fn complete_conflict(&self, watch: &ConflictWatch, edit: &[u8]) -> Vec<u8>;
     /// Calls [`ConflictWatch::removed_around`].
-    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::Step]) -> Option<Vec<u8>>;
+    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::changes::Step]) -> Option<Vec<u8>>;
     /// Calls [`ConflictWatch::is_whole_value`].
     fn is_whole_value(&self, watch: &ConflictWatch, conflict: &Conflict) -> bool;
     /// Keeps what the merge of this delta will remove, for [`conflicts_after`](Self::conflicts_after).
@@ -221,7 +225,7 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
         watch.complete(self, edit)
     }
 
-    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::Step]) -> Option<Vec<u8>> {
+    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::changes::Step]) -> Option<Vec<u8>> {
         watch.removed_around(self, path)
     }
 

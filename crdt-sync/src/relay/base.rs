@@ -13,4 +13,4 @@ pub(crate) mod warnings;
 pub(crate) mod webhook_payload;
 
 /// Operators filter their logs by this target.
-pub(crate) const LOG: &str = "crdt_sync::drive::relay";
+pub(crate) const LOG: &str = "crdt_sync::relay";

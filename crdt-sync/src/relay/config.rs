@@ -28,20 +28,20 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-pub use self::access::{DocumentAccess, RelayHook, SignedTokens, TokenAlgorithm};
+pub(crate) use self::access::{DocumentAccess, RelayHook, SignedTokens, TokenAlgorithm};
 pub use self::api::RelayApi;
 pub(crate) use self::cluster::ONE_VOTER;
-pub use self::cluster::RelayPeer;
+pub(crate) use self::cluster::RelayPeer;
 use self::cluster::deserialize_voters;
-pub use self::engine::RelayEngine;
+pub(crate) use self::engine::RelayEngine;
 pub use self::error::RelayConfigError;
-pub use self::limits::{ClientLimits, RelayLimits};
+pub(crate) use self::limits::{ClientLimits, RelayLimits};
 pub use self::log::{LogFormat, LogLevel, RelayLog};
-pub use self::network::{Network, RelayTls};
-pub use self::postgres::RelayPostgres;
-pub use self::tokens::Tokens;
+pub(crate) use self::network::{Network, RelayTls};
+pub(crate) use self::postgres::RelayPostgres;
+pub(crate) use self::tokens::Tokens;
 pub use self::versions::{Audience, RelayVersions};
-pub use self::webhook::RelayWebhook;
+pub(crate) use self::webhook::RelayWebhook;
 use crate::relay::base::memory_limit::MemoryLimit;
 use crate::types::Voters;
 
@@ -160,7 +160,7 @@ pub struct RelayConfig {
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 1,024.
     pub document_sockets_max: usize,
-    /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB,
+    /// The [quota](crate::sans_io::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB,
     /// or less if the process has under 2 GiB.
     pub document_bytes_max: u64,
     #[serde(skip)]

@@ -1,6 +1,6 @@
 //! The output of repairs. They do no I/O and never change the state, so they ask their replica for both.
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{DeltaOf, Model};
 use crate::types::{PeerId, RepairTier};

@@ -6,7 +6,8 @@
 //! An *entry* is a piece of data under one *dot*, the id of its write. A *run* is a range of consecutive dots of one
 //! replica.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};

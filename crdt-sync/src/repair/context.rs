@@ -6,7 +6,7 @@
 
 use core::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::link::Link;
 use super::stage::Staged;

@@ -23,7 +23,7 @@ mod outgoing;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::incoming::Incoming;
 use super::send::{Sender, SentSketch, Stop};

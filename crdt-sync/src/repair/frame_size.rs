@@ -3,7 +3,7 @@
 //! A *summary* and a *finish* are the first and the last message of one side in a repair. Both list sets of dots (ids
 //! of writes) as *runs*, which are ranges of one replica's counters.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::View;
 use crate::model::Model;

@@ -13,7 +13,7 @@
 //! set follows from the change alone. A *sketch* is an endless row of *cells*, in which two sets cancel out but for
 //! their difference. The *stage* holds entries that are not merged yet.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::plan::{later_edges, later_window};
 use super::snapshot::{PeerSnapshot, Snapshot};

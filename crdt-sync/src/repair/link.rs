@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::types::schedule::Allowance;
 use crate::types::{Plan, Steady};

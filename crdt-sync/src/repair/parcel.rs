@@ -11,7 +11,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::incoming::{Incoming, Outcome};
 use super::plan::{Sizes, choose};

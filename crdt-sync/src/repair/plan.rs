@@ -9,7 +9,8 @@
 //! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
 //! in the state, and *retired* if it was seen and has none. `Plan::Ask` is no method: as a minimum, it allows any.
 
-use crdt_core::{DotSet, Kind};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Kind;
 
 use super::incoming::CELLS_MAX;
 use super::{PeerSnapshot, View, snapshot};

@@ -11,7 +11,7 @@
 use core::fmt;
 use core::ops::Range;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::chunks::Chunker;
 use super::link::Link;

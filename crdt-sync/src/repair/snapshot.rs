@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::{View, join_frontiers};
 use crate::model::{Model, StateOps as _};

@@ -6,7 +6,7 @@
 //! is a piece of data under one *dot*, the id of its write. A delta *retires* a dot if it removes that entry. A *row*
 //! is one encoded part of the stage in the store.
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::{RepairAction, View};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};

@@ -16,7 +16,7 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::Context;
 use super::chunks::Chunker;

@@ -30,8 +30,9 @@ mod window;
 
 use std::collections::VecDeque;
 
-use crdt_core::small::{Nested as _, Sort as _};
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::{Nested as _, Sort as _};
 
 use self::age::Age;
 use self::answer::Asked;

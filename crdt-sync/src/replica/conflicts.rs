@@ -8,7 +8,9 @@
 
 use core::time::Duration;
 
-use crdt_core::{Conflict, ConflictWatch, Dot, Path};
+use crdt_core::changes::Path;
+use crdt_core::clocks::Dot;
+use crdt_core::conflicts::{Conflict, ConflictWatch};
 
 use crate::types::{Now, Steady, Wall};
 
@@ -75,7 +77,7 @@ impl Conflicts {
         stream.losses.retain(|(old, delayed)| {
             // A conflict about a move and one about a value may have the same path. Neither replaces the other's
             // report. Otherwise a loss goes if its writer has made the new loser or the new winner.
-            let is_move = |conflict: &Conflict| conflict.kind != crdt_core::ConflictKind::Overruled;
+            let is_move = |conflict: &Conflict| conflict.kind != crdt_core::conflicts::ConflictKind::Overruled;
             delayed.as_ref().is_some_and(|delayed| is_move(delayed) != is_move(&conflict))
                 || !replaces(conflict.dot, *old) && !conflict.winner.is_some_and(|winner| replaces(winner, *old))
         });

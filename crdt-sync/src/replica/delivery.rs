@@ -17,7 +17,7 @@ mod withheld;
 
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use self::fetches::Fetches;
 use self::gaps::Gaps;

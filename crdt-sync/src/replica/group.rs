@@ -26,7 +26,8 @@ mod tree;
 
 use core::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use self::loading::Loading;
 pub(super) use self::members::Introduction;

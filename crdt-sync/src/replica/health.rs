@@ -2,7 +2,8 @@
 
 use core::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::model::Model;
 use crate::replica::Replica;

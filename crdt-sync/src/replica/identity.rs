@@ -12,7 +12,8 @@ mod past;
 use core::time::Duration;
 use std::collections::VecDeque;
 
-use crdt_core::{Dot, DotSet, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{ReplicaId, Writer};
 
 use self::former::Return;
 pub(super) use self::past::NO_OPENING;

@@ -46,7 +46,7 @@ pub(super) struct Links<S: Model> {
     /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
     seed: u64,
     /// The memo of the last hint link that went down. An application may open one such link for each frame.
-    memo: crdt_core::codec::Memo,
+    memo: crdt_core::internal::Memo,
     announce_due: Option<Steady>,
     held: VecDeque<Held<S>>,
     held_bytes: usize,

@@ -17,7 +17,7 @@ mod vote;
 
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use self::change::Change;
 use self::proposals::Proposals;

@@ -14,7 +14,7 @@ pub(super) use gauge::size_of;
 
 use core::time::Duration;
 
-use crdt_core::Moves;
+use crdt_core::internal::Moves;
 
 use self::gauge::Measure;
 use self::limit::Limit;

@@ -19,7 +19,8 @@ mod watch;
 
 use std::collections::VecDeque;
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 
 use self::checkpoints::Checkpoints;
 use self::guard::Guard;

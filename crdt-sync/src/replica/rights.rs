@@ -17,8 +17,9 @@ use core::time::Duration;
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
-use crdt_core::small::Nested as _;
-use crdt_core::{BoundedCounter, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::internal::small::Nested as _;
+use crdt_core::types::counter::BoundedCounter;
 
 use super::delivery::routes::Routes;
 use super::links::peer::Peer;

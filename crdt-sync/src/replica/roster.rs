@@ -18,9 +18,9 @@ use std::sync::Arc;
 
 use core::time::Duration;
 
-use crdt_core::small::BTreeMap;
-use crdt_core::small::xxh3_64;
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::small::{BTreeMap, xxh3_64};
 
 use self::known::Base;
 pub(crate) use self::known::Known;
@@ -728,7 +728,7 @@ mod tests {
     fn what_all_members_are_said_to_have_is_bounded_together() {
         let limits = Limits { roster_runs_max: 1_000, ..Limits::default() };
         let mut roster = Roster::default();
-        let claims: DotSet = (1..=300).filter_map(|counter| crdt_core::Dot::new(B, 2 * counter)).collect();
+        let claims: DotSet = (1..=300).filter_map(|counter| crdt_core::clocks::Dot::new(B, 2 * counter)).collect();
         for member in 10..200 {
             roster.hearsay(ReplicaId::from_u128(member), &claims, second(0), &limits);
         }

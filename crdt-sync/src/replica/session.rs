@@ -5,7 +5,8 @@
 
 use core::fmt;
 
-use crdt_core::{Dot, DotSet, DotStore};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
 
 use crate::model::{Editor, Model, with_editor};
 use crate::replica::Replica;
@@ -24,7 +25,10 @@ use crate::types::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, 
 ///
 /// ```
 /// # use crdt_sync::crdt_core::{OrSet, ReplicaId};
-/// # use crdt_sync::{Config, Guarantees, Loaded, Now, Replica, ScopeId, Session, SessionError};
+/// # use crdt_sync::consistency::Guarantees;
+/// # use crdt_sync::sans_io::{Now, Replica, Session, SessionError};
+/// # use crdt_sync::store::Loaded;
+/// # use crdt_sync::{Config, ScopeId};
 /// # let now = Now::default();
 /// # let open = |id: u8| {
 /// #     let config = Config::new(ScopeId::named("posts"));

@@ -15,7 +15,8 @@ mod voters;
 
 pub(super) use homes::Told;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::identity::Identity;
 use super::links::peer::Peer;

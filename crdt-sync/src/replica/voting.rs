@@ -12,7 +12,8 @@ mod alone;
 
 pub(crate) use alone::{Alone, Mandate};
 
-use crdt_core::{Document, DotSet, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Document, ReplicaId};
 
 use crate::strong::{Claim, Electorate};
 #[cfg(feature = "drive")]

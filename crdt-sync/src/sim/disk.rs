@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::chance::Chance;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage};
@@ -187,7 +187,8 @@ impl Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crdt_core::{Dot, ReplicaId};
+    use crdt_core::ReplicaId;
+    use crdt_core::clocks::Dot;
 
     fn write(disk: &mut Disk, number: u64) {
         let dot = Dot::new(ReplicaId::from_u128(1), number).unwrap();

@@ -22,10 +22,11 @@ pub(super) mod sessions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::laws::execution::{EventId, EventSet, Execution};
 use crdt_core::laws::spec::Specification;
 use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId};
+use crdt_core::{Causal, Delta, Merge, ReplicaId};
 
 use super::violation::{Blind, Check, Violation};
 use crate::model::Holds;

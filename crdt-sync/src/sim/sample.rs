@@ -1,11 +1,10 @@
 //! A store with something of everything, for the runs of this crate.
 
+use crdt_core::internal::{AddWins, AddWinsMap, BothFields, Counting, CreatedKeys, EverySibling, LastWriter};
 use crdt_core::laws::Enrolled;
 use crdt_core::laws::Refused;
 use crdt_core::laws::op::{CounterOp, Either, MapOp, RegisterOp, SetOp, StampedOp};
-use crdt_core::laws::spec::{
-    AddWins, AddWinsMap, BothFields, Counting, CreatedKeys, EverySibling, LastWriter, Specification,
-};
+use crdt_core::laws::spec::Specification;
 use crdt_core::{Counter, LwwRegister, MvRegister, OrMap, OrSet, PnCounter};
 
 crdt_core::fields! {

@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use crdt_core::DotStore;
+use crdt_core::dot_store::DotStore;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::chance::Chance;

@@ -72,7 +72,7 @@ pub enum Step<Op> {
     /// Somebody carries a request from one replica to another, and brings back the answer; each way takes so many
     /// milliseconds.
     Courier(usize, usize, u64),
-    /// A replica says what it has, for a parcel; see [`export_request`](crate::Replica::export_request).
+    /// A replica says what it has, for a parcel; see [`export_request`](crate::sans_io::Replica::export_request).
     Request(usize),
     /// A replica packs a parcel: the answer to one of the requests that lie about, or all that it has.
     Pack(usize, usize),

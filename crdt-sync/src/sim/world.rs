@@ -23,10 +23,10 @@ mod wires;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_core::{Dot, DotSet, ReplicaId};
 
-pub use self::sleep::Sleeps;
 use super::chance::Chance;
 use super::disk::Flush;
 use super::net::Link;
@@ -38,8 +38,7 @@ use super::violation::{Check, Violation};
 use crate::model::{Holds, data_type, with_editor};
 use crate::replica::Replica;
 use crate::storage::Fetch;
-use crate::types::Fault;
-use crate::types::{Config, Durability, EditError, Event, Now, PeerId, Ticket};
+use crate::types::{Config, Durability, EditError, Event, Fault, Now, PeerId, Ticket};
 
 /// A scope under simulation: take steps, look at replicas, let it settle.
 ///

@@ -1,7 +1,8 @@
 //! Encodes dots as the fixed-size symbols that the cells of a sketch hold.
 
-use crdt_core::small::Sort as _;
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::Sort as _;
 
 /// The spelling of the dots of one set. A symbol is the end of the id and the counter, in eight bytes where that tells
 /// all ids of the set apart, else in sixteen.

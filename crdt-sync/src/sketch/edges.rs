@@ -3,7 +3,8 @@
 //! If two sets differ in one run, their edges differ in two dots, however long that run is. So a sketch of the edges finds a
 //! removed passage of a text with a few cells.
 
-use crdt_core::{COUNTER_MAX, Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::COUNTER_MAX;
 
 use super::{Alphabet, SketchKey, cells_of, peel, subtract};
 use crate::wire::Cell;

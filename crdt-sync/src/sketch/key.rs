@@ -1,7 +1,8 @@
 //! The hashes of a sketch.
 
-use crdt_core::small::xxh3_64_with_seed;
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::xxh3_64_with_seed;
 
 use crate::types::Config;
 

@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::alphabet::narrow;
 use super::{Alphabet, Mapping, SketchKey, cells_of, take_out};

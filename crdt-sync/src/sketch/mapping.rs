@@ -6,7 +6,7 @@
 /// `f64` arithmetic as used here (conversion, `+ × ÷`, square root, rounding up) is exactly specified, so the row is the
 /// same on every platform.
 #[derive(Clone, Debug)]
-pub struct Mapping {
+pub(crate) struct Mapping {
     state: u64,
     index: Option<usize>,
 }
@@ -14,7 +14,7 @@ pub struct Mapping {
 impl Mapping {
     /// The cells of the symbol whose keyed hash this is.
     #[must_use]
-    pub const fn new(state: u64) -> Self {
+    pub(crate) const fn new(state: u64) -> Self {
         Self { state, index: None }
     }
 }

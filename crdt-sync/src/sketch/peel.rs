@@ -1,7 +1,7 @@
 //! Decodes the difference of two sketches by peeling: a cell that holds a single symbol gives its dot away, and taking
 //! that symbol out of its other cells may leave single ones there.
 
-use crdt_core::Dot;
+use crdt_core::clocks::Dot;
 
 use super::{Alphabet, SketchKey, put};
 use crate::wire::Cell;

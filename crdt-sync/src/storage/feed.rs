@@ -13,7 +13,10 @@ mod error;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
-use crdt_core::{Change, DecodeError, DecodeErrorKind, DotSet};
+use crdt_core::DecodeError;
+use crdt_core::changes::Change;
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::DecodeErrorKind;
 
 pub use self::cursor::FeedCursor;
 pub use self::error::FeedError;
@@ -27,7 +30,7 @@ use crate::types::OpenError;
 /// its data. So a consumer that stores its cursor together with its output gets each change exactly once, whoever crashes.
 /// If changes are missing, it gets [`FeedError::StartAnew`].
 ///
-/// **Limits.** A change of a [crowded](crdt_core::Observed::Crowded) register has no value: read it from the data.
+/// **Limits.** A change of a [crowded](crdt_core::changes::Observed::Crowded) register has no value: read it from the data.
 /// A feed belongs to one store, and has one acknowledged cursor: with several consumers, acknowledge for the
 /// slowest. A repair may bring many edits as one entry, without the values in between.
 ///

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crdt_core::small::BTreeMap as SmallMap;
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::BTreeMap as SmallMap;
 
 use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage};
 use crate::types::{Own, StorageError};

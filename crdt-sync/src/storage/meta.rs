@@ -13,7 +13,9 @@
 //! ```
 //! Integers are little-endian and of fixed width: this never travels, and it is small.
 
-use crdt_core::{Canonical as _, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical as _;
 
 use super::{FormerId, Meta};
 use crate::types::{Opening, ScopeId, StorageFault};
@@ -204,7 +206,7 @@ mod tests {
             stable: dots,
             former: Some(FormerId { replica: b, last: 3, witnesses: vec![a], since: vec![a, b], met: vec![b] }),
             lent: vec![(a, None), (b, Some(2))],
-            unshown: crdt_core::Dot::new(a, 8).into_iter().collect(),
+            unshown: crdt_core::clocks::Dot::new(a, 8).into_iter().collect(),
             openings: vec![Opening { replica: a, nonce: 5, last: 6 }],
             heard: vec![Opening { replica: b, nonce: 7, last: 8 }; 2],
         }

@@ -29,8 +29,8 @@ mod stored;
 pub(crate) use packing::Rows;
 pub(crate) use stored::Stored;
 
-use crdt_core::codec::DecodeLimits;
-use crdt_core::{Canonical as _, Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{Canonical as _, DecodeLimits};
 
 use crate::model::{DataType, DeltaOps as _, Model};
 use crate::types::OpenError;

@@ -23,7 +23,7 @@ use std::time::SystemTime;
 use crate::types::{ScopeId, StorageFault};
 
 /// Operators filter their logs by this target.
-pub(super) const LOG: &str = "crdt_sync::drive::relay::store";
+pub(super) const LOG: &str = "crdt_sync::relay::store";
 
 pub(crate) type Stored<T> = Result<T, StorageFault>;
 

@@ -32,7 +32,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use redb::{Builder, Database, ReadableDatabase, ReadableTable as _};
 
 #[cfg(any(feature = "documents", feature = "relay"))]
@@ -51,8 +51,7 @@ use self::tables::{ENGINE, LOG, LOG_INDEX, SMALL, Tables};
 use super::files::Unnamed;
 use super::restore_marker::{Marker, Memo, Written, held_against_memo};
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
-use crate::types::StorageError;
-use crate::types::StorageFault;
+use crate::types::{StorageError, StorageFault};
 
 /// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`.
 ///

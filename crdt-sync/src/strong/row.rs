@@ -12,7 +12,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DecodeError, DecodeErrorKind, ReplicaId};
+use crdt_core::codec::DecodeErrorKind;
+use crdt_core::{DecodeError, ReplicaId};
 
 use super::Vote;
 use super::slot::Accepted;
@@ -92,7 +93,8 @@ mod tests {
     use core::assert_matches;
 
     use super::*;
-    use crdt_core::{Causal, DotSet, OrSet, Timestamp, Writer};
+    use crdt_core::clocks::DotSet;
+    use crdt_core::{Causal, OrSet, Timestamp, Writer};
 
     #[test]
     fn a_vote_survives_its_bytes_and_none_that_were_cut_are_read() {

@@ -1,7 +1,7 @@
 //! The ballots and groups by which voters agree on the order of commits.
 
 use crdt_core::ReplicaId;
-use crdt_core::small::xxh3_128;
+use crdt_core::internal::small::xxh3_128;
 
 use crate::types::ScopeId;
 

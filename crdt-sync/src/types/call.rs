@@ -2,7 +2,8 @@
 
 use core::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::types::{Achieved, Own};
 
@@ -43,8 +44,8 @@ pub enum Ack {
     /// [`dormant_after`](crate::Timing::dormant_after). The call also waits for linked replicas that have not caught up
     /// yet. This needs no voters.
     ///
-    /// A server asks its peers, and waits for all members of its [group](crate::Replica::bound_links). A client asks its
-    /// [home](crate::Replica::set_home), which answers for the replicas that are active there.
+    /// A server asks its peers, and waits for all members of its [group](crate::sans_io::Replica::bound_links). A client asks its
+    /// [home](crate::sans_io::Replica::set_home), which answers for the replicas that are active there.
     Active,
 }
 
@@ -104,11 +105,11 @@ pub enum Outcome {
     Committed(Own),
     /// Another commit came first, so this one never takes effect.
     Passed,
-    /// The call timed out, and the commit may still take effect: [`follow`](crate::Replica::follow) it. Either the next
+    /// The call timed out, and the commit may still take effect: [`follow`](crate::sans_io::Replica::follow) it. Either the next
     /// commit is not decided yet, or no replica remembers the decision.
     Undecided,
     /// The search for rights to spend has ended: enough are here, or fewer exist than were asked for, or the time is over. See
-    /// [`gather_rights`](crate::Replica::gather_rights).
+    /// [`gather_rights`](crate::sans_io::Replica::gather_rights).
     Rights {
         /// The rights of this replica, without those just promised to another caller. It does not give them away.
         here: u64,
@@ -121,6 +122,6 @@ pub enum Outcome {
     /// The store has failed. This replica's edits that were waiting for acknowledgement may be lost, unless another
     /// replica has them.
     Closed,
-    /// The commit does not fit the [quota](crate::Replica::set_quota) of the server. It never takes effect.
+    /// The commit does not fit the [quota](crate::sans_io::Replica::set_quota) of the server. It never takes effect.
     OverQuota(crate::types::OverQuota),
 }

@@ -57,11 +57,11 @@ pub struct Config {
     /// This costs two reads of everything that an edit touches.
     pub report_changes: bool,
     /// Whether [`Event::Changed`](crate::Event::Changed) lists the places that may look different, without their
-    /// values: each change goes from [`Observed::Absent`](crdt_core::Observed::Absent) to the same. Cheaper than
+    /// values: each change goes from [`Observed::Absent`](crdt_core::changes::Observed::Absent) to the same. Cheaper than
     /// [`report_changes`](Self::report_changes). With both, only places are added where a tombstone may make a key
     /// come or go. Use it to invalidate a cache.
     pub report_places: bool,
-    /// Keeps a change [`Feed`](crate::Feed) of at most this many bytes; 16 MiB is a good start. Beyond that the oldest entries
+    /// Keeps a change [`Feed`](crate::feed::Feed) of at most this many bytes; 16 MiB is a good start. Beyond that the oldest entries
     /// go, so a slow consumer never holds up edits. With `None`, the default, there is no feed, and a stored one is deleted.
     #[cfg(feature = "feed")]
     pub feed_bytes_max: Option<usize>,
@@ -71,7 +71,7 @@ pub struct Config {
     /// The replicas whose majority decides what counts as acknowledged. It must be the same at all replicas of a scope.
     /// With `None`, the default, no level is available that asks voters.
     ///
-    /// These are the *founding* voters. Keep the list as it is when you [change the voters](crate::Replica::propose_voters),
+    /// These are the *founding* voters. Keep the list as it is when you [change the voters](crate::sans_io::Replica::propose_voters),
     /// also for new servers: replicas find later voters in the data.
     pub voters: Option<Voters>,
     /// Polls the voters about twice in this interval. Reads at the level [`bounded`](crate::Level::bounded) then need
@@ -80,9 +80,9 @@ pub struct Config {
     pub keep_fresh: Option<Duration>,
     /// The maximum number of this replica's edits that other replicas are not known to have on disk. "Other replicas"
     /// means a majority of the [`voters`](Self::voters), or all active replicas if there are no voters. At the limit,
-    /// the replica refuses edits with [`WindowFull`](crate::EditError::WindowFull). This bounds the number of edits
+    /// the replica refuses edits with [`WindowFull`](crate::sans_io::EditError::WindowFull). This bounds the number of edits
     /// that are lost if this disk fails, but a disconnected replica soon stops writing. The replica asks voters behind
-    /// a [home](crate::Replica::set_home) by itself. After a restart, it counts its earlier edits until these voters
+    /// a [home](crate::sans_io::Replica::set_home) by itself. After a restart, it counts its earlier edits until these voters
     /// have answered once more.
     ///
     /// The last edit that is accepted may have several dots, and go beyond the window by them. Without voters, a
@@ -147,7 +147,7 @@ pub struct Applicant<'a> {
 /// A function of the application that decides whether a peer may join the scope.
 ///
 /// It is called whenever a peer introduces itself. It must return at once, and must not call the replica or node that
-/// calls it. A peer that is turned away receives [`Forbidden`](crate::RefuseReason::Forbidden) and none of the data.
+/// calls it. A peer that is turned away receives [`Forbidden`](crate::access::RefuseReason::Forbidden) and none of the data.
 ///
 /// ```
 /// use std::collections::BTreeSet;
@@ -189,7 +189,7 @@ impl fmt::Debug for Authorise {
 #[derive(Clone, Debug)]
 pub struct Timing {
     /// Edits made within this time are stored and sent together, as one record. A replica with a
-    /// [home](crate::Replica::set_home) sends its first edit after a pause at once. Default: 5 ms.
+    /// [home](crate::sans_io::Replica::set_home) sends its first edit after a pause at once. Default: 5 ms.
     pub flush_after: Duration,
     /// The shortest time between two batches of received records. The first record after a pause is stored and forwarded
     /// at once; those that follow it within this time share the next write to disk, and one message to each peer. A
@@ -229,7 +229,7 @@ pub struct Timing {
     /// The delay before a question to other replicas is repeated, where it may have been lost. Default: 250 ms.
     pub ask_again: Duration,
     /// The shortest interval between two edits by which this replica shortens tokens; see
-    /// [`fold`](crate::Replica::fold). Default: 1 s.
+    /// [`fold`](crate::sans_io::Replica::fold). Default: 1 s.
     pub fold_every_min: Duration,
     /// How long the store of a `drive::Node` may stay silent while it has something to write. After that, reads, edits
     /// and commits no longer wait for it. Default: 10 s.
@@ -310,7 +310,7 @@ pub struct Limits {
     /// Bytes of waiting records of all writers, counted as for [`staged_bytes_max`](Self::staged_bytes_max).
     pub inbox_bytes_max: usize,
     /// Bytes of messages to peers that wait until the disk has flushed. Above it, edits are refused with
-    /// [`Busy`](crate::EditError::Busy). Default: 8 MiB.
+    /// [`Busy`](crate::sans_io::EditError::Busy). Default: 8 MiB.
     pub held_bytes_max: usize,
     /// Bytes queued for one peer. Above it, new records are not pushed to that peer, and a repair delivers them later.
     /// Default: 4 MiB.
@@ -340,7 +340,7 @@ pub struct Limits {
     pub repairs_max: usize,
     /// Bytes of entries that one side prepares for one repair. A later repair sends the rest. Default: 32 MiB.
     ///
-    /// On a stream, more than this or 2 MiB travels as a [transfer](crate::Transfer), with about that much on its way at a time.
+    /// On a stream, more than this or 2 MiB travels as a [transfer](crate::monitoring::Transfer), with about that much on its way at a time.
     ///
     /// On datagram links and with older releases, parts work while one frame can list the dots of the entries: at most 8,192 runs,
     /// or about 400 in a datagram. If more entries were removed or overwritten between them, one repair sends them all, up to
@@ -349,8 +349,8 @@ pub struct Limits {
     /// Bytes of entries that are kept in memory until a repair ends, and bytes of one parcel. Default: 64 MiB.
     ///
     /// This bounds the state that a new replica can receive on a datagram link, or from an older release. It bounds a
-    /// [transfer](crate::Transfer) only if you change it, or if the sender is a writer and there is no
-    /// [quota](crate::Replica::set_quota). If a replica lacks more, the repair may fail with
+    /// [transfer](crate::monitoring::Transfer) only if you change it, or if the sender is a writer and there is no
+    /// [quota](crate::sans_io::Replica::set_quota). If a replica lacks more, the repair may fail with
     /// [`Event::TooLarge`](crate::Event::TooLarge). Entries count with their size on the network, or with a quarter of
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
@@ -455,7 +455,7 @@ impl Default for Limits {
 /// The method by which the sender of a summary will say what the receiver lacks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Plan {
-    /// Not decided yet: the summary belongs to a [`Hello`](crate::Hello).
+    /// Not decided yet: the summary belongs to a [`Hello`](crate::wire::Hello).
     Ask,
     /// The missing records, from the log.
     Log,

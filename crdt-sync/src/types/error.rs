@@ -114,8 +114,8 @@ pub enum EditError {
     /// wait for it. Try again after the next [`Event::Durable`](crate::Event::Durable).
     Busy,
     /// The replica may not write under its id: the identity was lost, retired or given back, or has no counters left.
-    /// Give the replica a fresh id with [`adopt_id`](crate::Replica::adopt_id). After
-    /// [`adopt_lent`](crate::Replica::adopt_lent), edits are also refused until all earlier edits under the borrowed id
+    /// Give the replica a fresh id with [`adopt_id`](crate::sans_io::Replica::adopt_id). After
+    /// [`adopt_lent`](crate::sans_io::Replica::adopt_lent), edits are also refused until all earlier edits under the borrowed id
     /// have arrived.
     Frozen,
     /// The store failed. Open it again.
@@ -139,7 +139,7 @@ pub enum EditError {
         /// How many wait.
         unacked: u64,
     },
-    /// The edit writes [`Red`](crdt_core::Red) data, which can be written only in one order with all other replicas.
+    /// The edit writes [`Red`](crdt_core::types::Red) data, which can be written only in one order with all other replicas.
     Red,
     /// A position in a text is beyond its end, or a range ends before it starts.
     OutOfBounds {

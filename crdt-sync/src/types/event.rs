@@ -1,6 +1,8 @@
 //! Events for the application.
 
-use crdt_core::{Change, Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::changes::Change;
+use crdt_core::clocks::{Dot, DotSet};
 
 use crate::types::{Call, FrameError, Outcome, OverQuota, PeerId, RefuseReason, Transfer};
 
@@ -81,7 +83,7 @@ pub enum Event {
         commits: u64,
     },
     /// Another process writes under this replica's id, or this store has lost edits that peers have. Edits are refused
-    /// until [`adopt_id`](crate::Replica::adopt_id) is called. A `drive::Node` does that by itself.
+    /// until [`adopt_id`](crate::sans_io::Replica::adopt_id) is called. A `drive::Node` does that by itself.
     IdentityLost {
         /// A dot with this replica's id that was not made here, if one was seen.
         dot: Option<Dot>,
@@ -95,16 +97,16 @@ pub enum Event {
     /// A reader sees the same data. But [`Changed`](Self::Changed) and the feed report that the edits were removed and made
     /// again, and new list items get other ids. The vote and the unused rights from before the opening stay with the old id.
     ///
-    /// Drop what still names the old dots. A [`History`](crdt_core::History) would undo the peer's edits, and a read with an
+    /// Drop what still names the old dots. A [`History`](crdt_core::undo::History) would undo the peer's edits, and a read with an
     /// older token may time out.
     ///
     /// In two cases the edits count twice. A copy of the store has sent them under the same id, and the peer's log does not show
     /// that. Or somebody restores a copy that was made after the edits and before this event.
     Reissued {
         /// The dots that the edits had.
-        from: crdt_core::DotRun,
+        from: crdt_core::clocks::DotRun,
         /// The dots that they have now.
-        to: crdt_core::DotRun,
+        to: crdt_core::clocks::DotRun,
     },
     /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. The replica could not
     /// [issue its edits again](Self::Reissued), so the dots may be used twice. Of two edits with one dot, one or both may be lost.
@@ -114,8 +116,8 @@ pub enum Event {
     /// - the replica can't find out whether the peer has different edits or the same ones;
     /// - the store has dropped the checkpoint of that opening: it keeps 64, and spends up to 1 MiB on the older ones;
     /// - the only voter has committed on top of the edits;
-    /// - [guarded](crate::Replica::guard_edits) edits have left, but no permanent replica had confirmed them;
-    /// - a data type of your own does not [say how its entries move](crdt_core::DotStore::undo).
+    /// - [guarded](crate::sans_io::Replica::guard_edits) edits have left, but no permanent replica had confirmed them;
+    /// - a data type of your own does not [say how its entries move](crdt_core::dot_store::DotStore::undo).
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
     /// make again what is missing. Do not repeat them blindly: they may have survived. The event may also come if the peer got
@@ -133,7 +135,7 @@ pub enum Event {
     /// receive both values keep the same one: the one whose canonical bytes are greater.
     ///
     /// If the dot belongs to a commit, the replica also stops its own commits:
-    /// [`EditError::Contradicted`](crate::EditError::Contradicted).
+    /// [`EditError::Contradicted`](crate::sans_io::EditError::Contradicted).
     Equivocation(Dot),
     /// This replica and a peer have received the same edits but hold different states. The cause is a fault in the
     /// memory, disk or code of one of them. A repair that sends the whole state follows.
@@ -181,9 +183,9 @@ pub enum Event {
     /// A replica is retired: every active replica has all of its edits, and expects no more.
     Retired(ReplicaId),
     /// A browser tab asked to borrow a replica id, and there is none to lend. Supply some with
-    /// [`offer_ids`](crate::Replica::offer_ids).
+    /// [`offer_ids`](crate::sans_io::Replica::offer_ids).
     IdsWanted,
-    /// A peer has lent this replica an id. Start to use it with [`adopt_lent`](crate::Replica::adopt_lent).
+    /// A peer has lent this replica an id. Start to use it with [`adopt_lent`](crate::sans_io::Replica::adopt_lent).
     Lent {
         /// The id.
         replica: ReplicaId,
@@ -214,7 +216,7 @@ pub enum Event {
         /// The message.
         bytes: Vec<u8>,
     },
-    /// A [writer](crate::Replica::limit_to_writing) has commits, or edits of a voter, that no server has brought within five
+    /// A [writer](crate::sans_io::Replica::limit_to_writing) has commits, or edits of a voter, that no server has brought within five
     /// seconds. What it has built on them waits until one does. The servers are out of reach, or all were restored from
     /// backups, or the dots are forged.
     #[non_exhaustive]
@@ -236,7 +238,7 @@ pub enum Event {
         /// The size and the quota.
         over: OverQuota,
     },
-    /// This replica has refused the edits of a writer because of its [quota](crate::Replica::set_quota).
+    /// This replica has refused the edits of a writer because of its [quota](crate::sans_io::Replica::set_quota).
     #[non_exhaustive]
     WriterOverQuota {
         /// The link.
@@ -244,11 +246,11 @@ pub enum Event {
         /// The size and the quota.
         over: OverQuota,
     },
-    /// A merge has hidden these edits. Only after [`watch_conflicts`](crate::Replica::watch_conflicts).
-    Conflicts(Vec<crdt_core::Conflict>),
+    /// A merge has hidden these edits. Only after [`watch_conflicts`](crate::sans_io::Replica::watch_conflicts).
+    Conflicts(Vec<crdt_core::conflicts::Conflict>),
     /// Values have arrived that do not fit the types of their fields. It needs [`report_changes`](crate::Config::report_changes).
     #[cfg(feature = "drive")]
-    Mismatches(Vec<crdt_core::Mismatch>),
+    Mismatches(Vec<crdt_core::conflicts::Mismatch>),
 }
 
 /// The method that a repair used to exchange what differed, cheapest first.

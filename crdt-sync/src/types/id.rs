@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use crdt_core::small::xxh3_64_with_seed;
+use crdt_core::internal::small::xxh3_64_with_seed;
 
 /// Identifies a scope: the set of replicas that share one piece of data. Only replicas of the same scope synchronise.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -83,6 +83,6 @@ pub enum Role {
     /// A full replica. It forwards edits of others, and counts for [`Event::Stable`](crate::Event::Stable).
     Replica,
     /// A short-lived browser tab. It can edit, but never counts for [`Event::Stable`](crate::Event::Stable).
-    /// [`Replica::open`](crate::Replica::open) gives it a fresh id each time.
+    /// [`Replica::open`](crate::sans_io::Replica::open) gives it a fresh id each time.
     Tab,
 }

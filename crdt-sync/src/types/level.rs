@@ -55,7 +55,7 @@ impl Guarantees {
 /// | [`session`](Self::session) and its parts | also what this client has read and written | none, unless the client has moved | works where the data is |
 /// | [`bounded`](Self::bounded) | also all that the voters had some time ago | none while that is fresh, else one round trip | fails |
 /// | [`quorum`](Self::quorum) | also all that a majority had acknowledged before the read began | one round trip | fails |
-/// | [`linearizable`](Self::linearizable) | also every [commit](crate::Replica::propose) that was answered or read before | one round trip, and the end of a commit under way | fails |
+/// | [`linearizable`](Self::linearizable) | also every [commit](crate::sans_io::Replica::propose) that was answered or read before | one round trip, and the end of a commit under way | fails |
 /// | [`committed`](Self::committed) | only what a majority of the voters has on disk | one round trip | waits |
 /// | [`stable`](Self::stable) | only what every active replica has on disk | none; waits for the slowest | waits |
 ///
@@ -135,7 +135,7 @@ impl Level {
     }
 
     /// A read shows every commit that completed for any caller before the read began. It also shows every commit that
-    /// any read at this level had seen by then. So data that only [commits](crate::Replica::propose) write behaves like
+    /// any read at this level had seen by then. So data that only [commits](crate::sans_io::Replica::propose) write behaves like
     /// a single copy (Herlihy, Wing 1990). For other edits, the read shows what a [`quorum`](Self::quorum) read does.
     #[must_use]
     pub fn linearizable() -> Self {
@@ -143,7 +143,7 @@ impl Level {
     }
 
     /// The same as [`session`](Self::session), by the name that it has for data that only
-    /// [commits](crate::Replica::propose) write: all clients see these in one order, and each sees its own. A read may be
+    /// [commits](crate::sans_io::Replica::propose) write: all clients see these in one order, and each sees its own. A read may be
     /// out of date, and works offline.
     #[must_use]
     pub fn sequential() -> Self {

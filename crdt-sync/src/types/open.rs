@@ -41,22 +41,22 @@ impl Open {
     /// on its disk, so a push from it does not prove that it has them.
     pub const LEASES: u64 = 1;
 
-    /// The feature bit of a replica that answers [questions](crate::Ask).
+    /// The feature bit of a replica that answers [questions](crate::wire::Ask).
     pub const ASKS: u64 = 2;
 
     /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.
     pub const LONG_FRAMES: u64 = 4;
 
-    /// The feature bit of a relay that [announces](crate::Announcement) its voters when it is asked.
+    /// The feature bit of a relay that [announces](crate::wire::Announcement) its voters when it is asked.
     pub const VOTERS: u64 = 16;
 
-    /// The feature bit of a replica that takes a large repair as a [transfer](crate::Transfer), and can be told of a quota.
+    /// The feature bit of a replica that takes a large repair as a [transfer](crate::monitoring::Transfer), and can be told of a quota.
     pub const TRANSFERS: u64 = 8;
 
     /// The feature bit of a voter that confirms edits, but does not vote on commits. Voters in JavaScript set it.
     pub const ABSTAINS: u64 = 32;
 
-    /// The feature bit of a client that [opens the first repair](crate::Replica::repair_at_once) on this link, so that the other
+    /// The feature bit of a client that [opens the first repair](crate::sans_io::Replica::repair_at_once) on this link, so that the other
     /// end need not.
     pub const REPAIRS_FIRST: u64 = 64;
 
@@ -136,7 +136,7 @@ impl fmt::Display for RefuseReason {
 pub struct Opening {
     /// The id under which it wrote.
     pub replica: ReplicaId,
-    /// The random number that it drew: its [`instance`](crate::Open::instance).
+    /// The random number that it drew: its [`instance`](crate::types::Open::instance).
     pub nonce: u64,
     /// The counter of the last dot of the id.
     pub last: u64,

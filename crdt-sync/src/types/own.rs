@@ -2,7 +2,8 @@
 
 use core::fmt;
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 
 /// The dots that one record creates: the counters `first..=last` of one replica.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

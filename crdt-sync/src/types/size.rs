@@ -18,11 +18,11 @@ pub struct Transfer {
     pub total: u64,
 }
 
-/// Edits were refused, as the data would exceed a [quota](crate::Replica::set_quota). Delete something, or raise the quota.
+/// Edits were refused, as the data would exceed a [quota](crate::sans_io::Replica::set_quota). Delete something, or raise the quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct OverQuota {
-    /// The [size](crate::Replica::data_bytes) that the data would have. If an upload was stopped early, it is larger still.
+    /// The [size](crate::sans_io::Replica::data_bytes) that the data would have. If an upload was stopped early, it is larger still.
     pub bytes: u64,
     /// The quota.
     pub bytes_max: u64,

@@ -3,8 +3,9 @@
 use core::fmt;
 use core::str::FromStr;
 
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
-use crdt_core::{Dot, DotSet, ReplicaId};
 
 use crate::types::ScopeId;
 

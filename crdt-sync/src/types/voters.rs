@@ -3,9 +3,7 @@
 use core::fmt;
 
 use crdt_core::ReplicaId;
-use crdt_core::small::Nested as _;
-use crdt_core::small::Sort as _;
-use crdt_core::small::xxh3_64;
+use crdt_core::internal::small::{Nested as _, Sort as _, xxh3_64};
 
 /// The replicas of a scope that form its quorums. A replica asks them for an acknowledgement by a
 /// [majority](crate::Ack::Majority), and for reads at the levels [`quorum`](crate::Level::quorum) and
@@ -18,7 +16,7 @@ use crdt_core::small::xxh3_64;
 /// to learn its id. A voter that lost its store comes back under a fresh id and has no vote: it may have forgotten what
 /// it acknowledged. For the same reason, a voter whose computer was restarted can't vote until it has completed repairs
 /// with enough other voters. `docs/internals/restores.md` in the repository has the numbers, and the rules for restoring voters.
-/// A sole voter can't vote until the application [vouches](crate::Replica::take_former_id) for its store.
+/// A sole voter can't vote until the application [vouches](crate::sans_io::Replica::take_former_id) for its store.
 ///
 /// A vote is counted by the id under which a peer introduces itself. If you can't trust every peer, authenticate links
 /// with certificates. Then let [`Config::authorise`](crate::Config::authorise) refuse any peer that claims another
@@ -30,7 +28,7 @@ use crdt_core::small::xxh3_64;
 ///
 /// let mut config = Config::new(ScopeId::named("accounts"));
 /// config.voters = Some(Voters::new([1, 2, 3].map(ReplicaId::from_u128))?);
-/// # Ok::<(), crdt_sync::VotersError>(())
+/// # Ok::<(), crdt_sync::consistency::VotersError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Voters(Vec<ReplicaId>);
@@ -104,7 +102,7 @@ pub enum SealError {
     NotARecord,
     /// The replica can't commit.
     Refused(crate::types::EditError),
-    /// Too many of the new voters run in JavaScript, and [do not vote on commits](crate::Open::ABSTAINS). The others are
+    /// Too many of the new voters run in JavaScript, and [do not vote on commits](crate::types::Open::ABSTAINS). The others are
     /// no majority, so nobody could commit, or change the voters again.
     NoMajority,
 }

@@ -5,8 +5,8 @@
 //! 49 Voters    := count u8 · [if it is not 0: the voters' indexes, by id · group: index · settled u8]
 //! ```
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::types::{FrameError, Voters};
 

@@ -7,7 +7,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Canonical as _, DotSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical as _;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::model::{DataType, Model};

@@ -34,16 +34,17 @@ pub(super) mod sets;
 #[cfg(any(feature = "relay", feature = "sim"))]
 mod shrink;
 
-#[doc(hidden)]
 pub use check::has_check;
 pub use check::with_check;
 pub use codec::DeltaCodec;
 pub(crate) use pack::plain_len;
 
 use check::{CHECK_BYTES, checked};
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, Memo, VERSION_MAX};
-use crdt_core::small::Sort as _;
-use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Memo;
+use crdt_core::internal::small::Sort as _;
 use pack::{Packer, Past};
 
 use crate::model::{DataType, Model, data_type};
@@ -163,7 +164,7 @@ pub(crate) fn may_bring_data(frame: &[u8]) -> bool {
 /// On a stream link, the writer remembers which ids and bytes the peer already knows. You must therefore send every
 /// frame, in the order in which they were written. Create a new writer when the link comes up again.
 ///
-/// A frame may be longer than a datagram. A [`Replica`](crate::Replica) cuts it into pieces; this writer does not.
+/// A frame may be longer than a datagram. A [`Replica`](crate::sans_io::Replica) cuts it into pieces; this writer does not.
 #[derive(Clone)]
 pub struct FrameWriter {
     link: LinkKind,

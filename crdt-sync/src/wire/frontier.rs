@@ -1,11 +1,11 @@
 //! The maximal received dots of two replicas joined.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 /// `(frontier, received)` joins exactly like `(live, seen)`: a maximal dot stays unless the other side has received it
 /// and knows something later.
 #[must_use]
-pub fn join_frontiers(mine: (&DotSet, &DotSet), theirs: (&DotSet, &DotSet)) -> DotSet {
+pub(crate) fn join_frontiers(mine: (&DotSet, &DotSet), theirs: (&DotSet, &DotSet)) -> DotSet {
     let mut joined = mine.0.clone();
     join_into((&mut joined, mine.1), theirs);
     joined
@@ -20,13 +20,14 @@ pub(crate) fn join_into(mine: (&mut DotSet, &DotSet), theirs: (&DotSet, &DotSet)
 /// What stands in for a frontier that is not known. The last dot of each run is maximal, or lies below one that is: naming
 /// it as well says nothing false.
 pub(crate) fn last_dots(received: &DotSet) -> DotSet {
-    received.runs().filter_map(|(replica, _, last)| crdt_core::Dot::new(replica, last)).collect()
+    received.runs().filter_map(|(replica, _, last)| crdt_core::clocks::Dot::new(replica, last)).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crdt_core::{Dot, ReplicaId};
+    use crdt_core::ReplicaId;
+    use crdt_core::clocks::Dot;
 
     fn dots(dots: &[(u128, u64)]) -> DotSet {
         dots.iter().map(|(id, counter)| Dot::new(ReplicaId::from_u128(*id), *counter).unwrap()).collect()

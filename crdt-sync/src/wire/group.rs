@@ -13,14 +13,15 @@
 //! The members form a tree. A *report* goes up and says what a subtree has on disk, and a *result* goes down and says
 //! what the whole tree has. Ids are written as indexes into the link's *dictionary*.
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::types::{FrameError, Limits};
 
 pub(crate) const GROUP: u8 = 50;
 
-/// A message between members of a group. Only for a peer with [`Open::GROUPS`](crate::Open::GROUPS).
+/// A message between members of a group. Only for a peer with [`Open::GROUPS`](crate::types::Open::GROUPS).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupMessage(pub(crate) Body);
 

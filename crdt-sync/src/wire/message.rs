@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{DeltaOf, Model};
 use crate::types::{Open, Opening, OverQuota, Plan, RefuseReason};
@@ -127,7 +128,7 @@ pub enum Message<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     Answer(Answer),
     /// (28–33) Finds out which commit comes next.
     Slot(SlotMessage<Arc<Record<S>>>),
-    /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
+    /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::types::counter::BoundedCounter).
     AskRights(Box<AskRights<S>>),
     /// (48) Asks a relay who votes. Only for a peer with [`Open::VOTERS`].
     AskVoters,

@@ -18,7 +18,7 @@
 
 use core::fmt;
 
-use crdt_core::small::xxh3_128;
+use crdt_core::internal::small::xxh3_128;
 
 use crate::model::{DataType, Model};
 use crate::types::{Config, FrameError, LinkKind, Open, RefuseReason};

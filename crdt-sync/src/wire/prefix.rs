@@ -1,6 +1,7 @@
 //! Sets of dots that are known to be here, told in fewer bytes or in pieces.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::types::Own;
 

@@ -4,7 +4,9 @@ pub(crate) mod codec;
 
 use core::fmt;
 
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId, Timestamp};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Delta, ReplicaId, Timestamp};
 
 use crate::model::{DeltaOf, Model};
 use crate::types::Own;

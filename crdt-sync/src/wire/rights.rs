@@ -4,8 +4,8 @@
 //! 34 AskRights := of: index · to: index · hops u8 · granted varint · amount varint · root, with one entry
 //! ```
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::model::{DataType, DeltaOf, DeltaOps, Model};
 use crate::types::FrameError;
@@ -13,7 +13,7 @@ use crate::types::FrameError;
 /// The kind of its frame.
 pub(crate) const ASK_RIGHTS: u8 = 34;
 
-/// Asks a replica to grant some of its rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter). The grant is an
+/// Asks a replica to grant some of its rights to spend from a [`BoundedCounter`](crdt_core::types::counter::BoundedCounter). The grant is an
 /// edit like any other, and arrives like one.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {

@@ -16,8 +16,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::model::{DataType, Model};
 use crate::types::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};

@@ -1,7 +1,7 @@
 //! The messages that pace a large repair.
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, DotSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use super::frame::sets::{read_live, write_live};
 use crate::types::{FrameError, Limits};
@@ -22,7 +22,7 @@ pub enum TransferMessage {
         /// The number of all entries.
         total: u64,
     },
-    /// (41) Names some staged entries. From their holder: these need not be sent. Before a [`Finish`](crate::Finish): these
+    /// (41) Names some staged entries. From their holder: these need not be sent. Before a [`Finish`](crate::wire::Finish): these
     /// belong to its `kept`.
     Kept(DotSet),
     /// (42) Answers an offer, and so asks for more.

@@ -1,7 +1,7 @@
 //! A relay among proxies, templates, token issuers and probes, which behave as their own manuals say.
 
-use crdt_sync::drive::relay::{Relay, RelayConfig};
 use crdt_sync::drive::websocket;
+use crdt_sync::relay::{Relay, RelayConfig};
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use crdt_sync::consistency::LevelError;
 use crdt_sync::drive::{CommitError, NodeError, ReadError, websocket};
-use crdt_sync::{Ack, EditError, Level, LevelError};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Ack, Level};
 
 use super::relay::{board, relay};
 

@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use crdt_core::{Counter, OrSet};
 use crdt_sync::drive::{Node, NodeError, ReadError, blocking};
-use crdt_sync::{Config, Event, Level, MemoryStorage, RedbStorage, ScopeId, StorageFault};
+use crdt_sync::store::StorageFault;
+use crdt_sync::{Config, Event, Level, MemoryStorage, RedbStorage, ScopeId};
 
 type Names = OrSet<String>;
 

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use crdt_sync::drive::Node;
-use crdt_sync::drive::relay::{Relay, RelayConfig};
 use crdt_sync::drive::websocket::{self, Endpoint};
+use crdt_sync::relay::{Relay, RelayConfig};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{SinkExt as _, StreamExt as _, stream};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

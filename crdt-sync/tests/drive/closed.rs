@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use crdt_sync::drive::relay::{Relay, RelayConfig};
+use crdt_sync::relay::{Relay, RelayConfig};
 use rcgen::PublicKeyData as _;
 use serde_json::json;
 

@@ -5,9 +5,9 @@ use std::mem::DropGuard;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
-use crdt_sync::Level;
 use crdt_sync::drive::{CommitError, Data, Node, NodeError, blocking};
-use crdt_sync::{EditError, Health};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Health, Level};
 
 use super::Names;
 use super::levels::{listen, voter_of};

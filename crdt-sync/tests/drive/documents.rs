@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crdt_core::prelude::*;
-use crdt_sync::prelude::*;
+use crdt_core::Causal;
+use crdt_sync::app::*;
+use crdt_sync::drive::documents::DocSnapshot;
 use crdt_test_cases::{env_or, few_or_full};
 use serde_json::json;
 
@@ -381,7 +382,7 @@ fn a_mirror_follows_own_edits_undo_and_those_of_others() {
         match events.wait(LONG).unwrap() {
             DocEvent::Changed { changes, origin, .. } => {
                 assert!(
-                    changes.iter().all(|change| change.path == [crdt_core::Step::Field("title".into())]),
+                    changes.iter().all(|change| change.path == [crdt_core::changes::Step::Field("title".into())]),
                     "{changes:?}"
                 );
                 changes
@@ -560,7 +561,7 @@ fn until_sign_in_the_edits_of_an_opening_count_for_nobody() {
     open().node().read_causal(|page| {
         let writers = BTreeSet::from_iter(page.seen().runs().map(|(writer, ..)| writer));
         assert_eq!(writers.len(), 1, "all have written under one id");
-        let authors = crdt_core::Authors::new(&page.authors);
+        let authors = crdt_core::archive::Authors::new(&page.authors);
         let by_ada = (Some(&ada), 1);
         assert_eq!(authors.passages(&page.body), [by_ada, (None, 2), by_ada, by_ada, (None, 1)]);
     });
@@ -579,11 +580,11 @@ fn reads_forks_and_exports_lack_hidden_data_and_what_a_migration_has_replaced() 
     drop(old);
 
     let doc = synced(&device, "a");
-    let fill = |_: &Note, new: &mut <Note as crdt_core::DotStore>::Cursor<'_>| {
+    let fill = |_: &Note, new: &mut <Note as crdt_core::dot_store::DotStore>::Cursor<'_>| {
         new.title().push("Plan");
         Ok(())
     };
-    assert!(doc.migrate("title", <Old as crdt_core::DotStore>::plain_shape(), fill).unwrap());
+    assert!(doc.migrate("title", <Old as crdt_core::dot_store::DotStore>::plain_shape(), fill).unwrap());
     let id = doc.relay_versions().save(None).wait().unwrap();
 
     let ask = |request: &str, body: &str| {

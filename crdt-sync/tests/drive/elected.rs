@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::drive::relay::{Relay, RelayConfig};
 use crdt_sync::drive::tcp::Service;
 use crdt_sync::drive::{CommitError, Node, websocket};
+use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Config, Level, MemoryStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 

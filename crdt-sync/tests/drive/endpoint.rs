@@ -3,8 +3,8 @@
 use std::sync::Mutex;
 use std::{fs, io};
 
-use crdt_sync::drive::relay::RelayConfig;
 use crdt_sync::drive::websocket::{self, Endpoint};
+use crdt_sync::relay::RelayConfig;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 

@@ -13,9 +13,11 @@ use std::time::{Duration, Instant};
 
 use crdt_core::{Causal, ReplicaId};
 use crdt_sync::drive::engine::{Engine as _, Nats, Ride, ride};
-use crdt_sync::drive::relay::RelayConfig;
 use crdt_sync::drive::{AckError, Node, blocking, websocket};
-use crdt_sync::{Ack, Config, Durability, LinkKind, Loaded, Now, PeerId, RedbStorage, Replica};
+use crdt_sync::relay::RelayConfig;
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Ack, Config, Durability, RedbStorage};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
 use self::server::Server;

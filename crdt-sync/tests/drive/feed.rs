@@ -8,7 +8,8 @@ use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
 use crdt_sync::drive::Node;
-use crdt_sync::{Config, FeedCursor, FeedError, MemoryStorage, RedbStorage};
+use crdt_sync::feed::{FeedCursor, FeedError};
+use crdt_sync::{Config, MemoryStorage, RedbStorage};
 
 use crate::presence::link;
 use crate::{Names, config, node};

@@ -8,8 +8,9 @@ use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
+use crdt_core::dot_store::DotStore;
 use crdt_core::textbook::*;
-use crdt_core::{DotStore, Value, WholeList, WholeMap};
+use crdt_core::{Value, WholeList, WholeMap};
 use crdt_sync::MemoryStorage;
 use crdt_sync::drive::{ErrorKind, Node, NodeError, blocking};
 

@@ -16,11 +16,12 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use crdt_core::{Causal, DotSet, OrSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, OrSet};
 use crdt_sync::drive::{Node, blocking};
-use crdt_sync::{
-    Batch, Config, Event, Loaded, LogRecord, MemoryStorage, RedbStorage, Replica, ScopeId, Storage, StorageError,
-};
+use crdt_sync::sans_io::Replica;
+use crdt_sync::store::{Batch, Loaded, LogRecord, Storage, StorageError};
+use crdt_sync::{Config, Event, MemoryStorage, RedbStorage, ScopeId};
 
 type Words = OrSet<String>;
 
@@ -179,7 +180,7 @@ fn a_killed_process_loses_nothing_that_it_acknowledged() {
         ids.extend(told.id);
 
         let loaded = RedbStorage::open(&store).unwrap().load().unwrap();
-        let now = crdt_sync::Now::default();
+        let now = crdt_sync::sans_io::Now::default();
         let kept = Replica::<Words>::open(loaded, config(), crdt_core::ReplicaId::from_u128(1), [0; 32], now).unwrap();
         let lost: Vec<_> = acknowledged.iter().filter(|word| !kept.state().contains(word.as_str())).collect();
         assert!(lost.is_empty(), "life {life}: acknowledged and lost: {lost:?}");

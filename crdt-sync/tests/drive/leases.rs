@@ -4,7 +4,10 @@ use std::assert_matches;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
-use crdt_core::{BoundedCounter, Counter, GMap, Red};
+use crdt_core::Counter;
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
 use crdt_sync::drive::{Lease, LeaseError, Leases, Node};
 
 use super::commits::voters_of;

@@ -4,12 +4,13 @@ use std::assert_matches;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::consistency::{Guarantees, LevelError};
 use crdt_sync::drive::blocking::{self, Service};
 use crdt_sync::drive::{AckError, Data, Node, NodeError, ReadError, WriteError};
-use crdt_sync::{
-    Ack, Batch, Config, Durability, Guarantees, Level, LevelError, MemoryStorage, Meta, Storage as _, Voters,
-};
+use crdt_sync::store::{Batch, Meta, Storage as _};
+use crdt_sync::{Ack, Config, Durability, Level, MemoryStorage, Voters};
 
 use super::{Names, config};
 
@@ -254,9 +255,9 @@ fn calls_show_nothing_and_end_while_the_disk_hangs_and_work_again_afterwards() {
     let found = node.until(SOON, |set| set.iter().next().cloned()).wait();
     assert_matches!(found, Err(ReadError::Node(NodeError::StoreStalled)));
     let edited = session.edit(SOON, |set| set.insert("tea")).wait();
-    assert_matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::EditError::Busy))));
+    assert_matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::sans_io::EditError::Busy))));
     assert_matches!(session.token().wait(), Err(NodeError::StoreStalled));
-    assert_eq!((node.health().edits, node.health().is_well()), (Err(crdt_sync::EditError::Busy), false));
+    assert_eq!((node.health().edits, node.health().is_well()), (Err(crdt_sync::sans_io::EditError::Busy), false));
 
     drop(go_on);
     super::soon(|| node.read_at(Level::eventual(), SOON, |_| ()).wait().is_ok());

@@ -9,12 +9,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use crdt_core::{DotSet, OrSet, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::{OrSet, ReplicaId};
+use crdt_sync::access::{Authorise, RefuseReason};
 use crdt_sync::drive::{Node, NodeError, blocking};
-use crdt_sync::{
-    Authorise, Config, EditError, FrameReader, FrameWriter, Limits, LinkKind, MemoryStorage, Message, Open,
-    RefuseReason, ScopeId,
-};
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message, Open};
+use crdt_sync::sans_io::{EditError, LinkKind};
+use crdt_sync::{Config, Limits, MemoryStorage, ScopeId};
 
 #[cfg(feature = "relay")]
 mod admission;
@@ -50,7 +51,6 @@ mod mapping;
 mod members;
 #[cfg(feature = "documents")]
 mod migrations;
-mod old_forms;
 #[cfg(all(feature = "relay", unix))]
 mod operator;
 #[cfg(feature = "relay")]
@@ -248,7 +248,7 @@ fn stamps_of_a_node_ascend() {
 
 #[test]
 fn a_node_whose_store_failed_says_so_and_ends_its_links() {
-    use crdt_sync::{Batch, Loaded, LogRecord, Storage, StorageError};
+    use crdt_sync::store::{Batch, Loaded, LogRecord, Storage, StorageError};
 
     struct Fails(MemoryStorage);
     impl Storage for Fails {
@@ -363,7 +363,7 @@ fn refused_while_it_talks(address: std::net::SocketAddr) -> Message<Names> {
     let config = config();
     let mut peer = TcpStream::connect(address).unwrap();
     let mut open = Open::new(ReplicaId::from_u128(2), 1, &config);
-    open.schema = <Names as crdt_core::DotStore>::KIND as u64;
+    open.schema = <Names as crdt_core::dot_store::DotStore>::KIND as u64;
     let mut writer = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
     for message in [Message::<Names>::Open(open), Message::Gossip(vec![7; 1_000]), Message::Gossip(vec![7; 1_000])] {
         let frame = writer.write(&message);

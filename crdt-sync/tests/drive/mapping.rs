@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use crdt_core::prelude::*;
-use crdt_sync::prelude::*;
+use crdt_core::{Causal, Delta, Writer, plain};
+use crdt_sync::app::*;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 use crdt_core::OrSet;
 use crdt_sync::drive::tcp::{MemberEvent, Members, Membership, Security, Service, join, listen};
 use crdt_sync::drive::{AckError, ErrorKind, Node, NodeError};
-use crdt_sync::{Ack, Config, EditError, Event, Level, MemoryStorage, ScopeId, Standing};
+use crdt_sync::monitoring::Standing;
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Ack, Config, Event, Level, MemoryStorage, ScopeId};
 use tokio::net::TcpListener;
 
 type Numbers = OrSet<String>;
@@ -417,7 +419,7 @@ async fn presence_takes_the_links_that_forward_edits() {
     let rooms = Vec::from_iter(places.iter().map(|place| place.node.presence::<String>(never).unwrap()));
     let sent = || places.iter().flat_map(|place| place.node.stats().sent).map(|tier| tier.bytes).sum::<u64>();
 
-    let mut chance = crdt_sync::sim::Chance::new(1);
+    let mut chance = crdt_sync::internal::sim::Chance::new(1);
 
     // A new group takes a while to release its links.
     let start = Instant::now();

@@ -1,8 +1,7 @@
 //! The migrations of a `Doc`, and its versions from before them.
 
-use crdt_core::DotStore as _;
-use crdt_core::prelude::*;
-use crdt_sync::prelude::*;
+use crdt_core::dot_store::DotStore as _;
+use crdt_sync::app::*;
 
 crdt_core::fields! { struct Old { name: LwwRegister<String> } }
 crdt_core::fields! { struct Note { name: LwwRegister<String>, title: Text } }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 use crdt_core::{Causal, Document};
-use crdt_sync::drive::relay::RelayConfig;
 use crdt_sync::drive::websocket;
+use crdt_sync::relay::RelayConfig;
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio_tungstenite::tungstenite::Message;
 

@@ -3,8 +3,8 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_sync::drive::relay::{Relay, RelayConfig};
 use crdt_sync::drive::{AckError, Node, websocket};
+use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Ack, Config, Level, MemoryStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 

@@ -2,12 +2,13 @@
 
 use std::assert_matches;
 
+use crdt_sync::consistency::LevelError;
 use crdt_sync::drive::policy::{
     Adapt, CutOff, Flaw, Pattern, Policies, Policy, PolicyError, PolicyWriteError, Rules, Sla, Write, on,
 };
 use crdt_sync::drive::{AckError, ReadError, Session, WriteError};
-use crdt_sync::sim::Chance;
-use crdt_sync::{Ack, Level, LevelError};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::{Ack, Level};
 
 use super::levels::{listen, voter};
 use super::*;

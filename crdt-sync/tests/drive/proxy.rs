@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use super::{Names, config, digest, soon};
 use crdt_sync::drive::{Node, blocking};
-use crdt_sync::{Event, FrameError, MemoryStorage};
+use crdt_sync::sans_io::FrameError;
+use crdt_sync::{Event, MemoryStorage};
 
 /// So many bytes in a million have one bit turned.
 type Damage = Arc<AtomicU64>;

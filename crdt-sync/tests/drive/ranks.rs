@@ -5,11 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::drive::relay::RelayConfig;
+use crdt_sync::access::RefuseReason;
 use crdt_sync::drive::{AckError, CommitError, Node, NodeError, websocket};
-use crdt_sync::{
-    Ack, Config, EditError, Event, Loaded, MemoryStorage, Now, RefuseReason, Replica, ScopeId, Storage as _, Voters,
-};
+use crdt_sync::relay::RelayConfig;
+use crdt_sync::sans_io::{EditError, Now, Replica};
+use crdt_sync::store::{Loaded, Storage as _};
+use crdt_sync::{Ack, Config, Event, MemoryStorage, ScopeId, Voters};
 use futures_util::SinkExt as _;
 use serde_json::json;
 use tokio_tungstenite::tungstenite::Message;

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crdt_core::{Counter, MvRegister, OrMap};
-use crdt_sync::drive::relay::{Guest, Relay, RelayConfig};
 use crdt_sync::drive::tcp::Service;
 use crdt_sync::drive::websocket;
+use crdt_sync::relay::{Guest, Relay, RelayConfig};
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
@@ -103,11 +103,11 @@ pub(super) async fn entered(
 /// The first frame of a replica of this document.
 pub(super) fn opening(name: &str) -> Message {
     let config = Config::new(ScopeId::named(name));
-    let now = crdt_sync::Now::default();
-    let loaded = crdt_sync::Storage::load(&mut MemoryStorage::new()).unwrap();
+    let now = crdt_sync::sans_io::Now::default();
+    let loaded = crdt_sync::store::Storage::load(&mut MemoryStorage::new()).unwrap();
     let fresh = ReplicaId::from_u128(77);
-    let mut replica = crdt_sync::Replica::<Board>::open(loaded, config, fresh, [0; 32], now).unwrap();
-    replica.peer_up(crdt_sync::PeerId(1), LinkKind::Stream, now);
+    let mut replica = crdt_sync::sans_io::Replica::<Board>::open(loaded, config, fresh, [0; 32], now).unwrap();
+    replica.peer_up(crdt_sync::sans_io::PeerId(1), LinkKind::Stream, now);
     while let Some(persist) = replica.poll_persist() {
         replica.durable(persist.ticket, now);
     }
@@ -286,20 +286,22 @@ async fn a_relay_that_was_closed_opens_nothing_any_more() {
 /// A replica that is driven by hand, so that it may say anything.
 struct Visitor {
     socket: WebSocketStream<tokio::net::TcpStream>,
-    replica: crdt_sync::Replica<Board>,
+    replica: crdt_sync::sans_io::Replica<Board>,
 }
 
 impl Visitor {
-    const RELAY: crdt_sync::PeerId = crdt_sync::PeerId(1);
+    const RELAY: crdt_sync::sans_io::PeerId = crdt_sync::sans_io::PeerId(1);
 
     /// Comes in, and is heard by the relay.
     async fn enter(running: &Running, document: &str, id: u128) -> Self {
         let (socket, _) = greeted(&running.address, format!("ws://{}/", running.address)).await.unwrap();
-        let loaded = crdt_sync::Storage::load(&mut MemoryStorage::new()).unwrap();
+        let loaded = crdt_sync::store::Storage::load(&mut MemoryStorage::new()).unwrap();
         let (config, fresh) = (Config::new(ScopeId::named(document)), ReplicaId::from_u128(id));
-        let replica = crdt_sync::Replica::open(loaded, config, fresh, [0; 32], crdt_sync::Now::default()).unwrap();
+        let replica =
+            crdt_sync::sans_io::Replica::open(loaded, config, fresh, [0; 32], crdt_sync::sans_io::Now::default())
+                .unwrap();
         let mut visitor = Self { socket, replica };
-        visitor.replica.peer_up(Self::RELAY, LinkKind::Stream, crdt_sync::Now::default());
+        visitor.replica.peer_up(Self::RELAY, LinkKind::Stream, crdt_sync::sans_io::Now::default());
         visitor.transmit().await;
         while !visitor.listen().await.iter().any(|event| matches!(event, crdt_sync::Event::PeerOpened { .. })) {}
         visitor
@@ -307,7 +309,7 @@ impl Visitor {
 
     async fn transmit(&mut self) {
         while let Some(persist) = self.replica.poll_persist() {
-            self.replica.durable(persist.ticket, crdt_sync::Now::default());
+            self.replica.durable(persist.ticket, crdt_sync::sans_io::Now::default());
         }
         while let Some(transmit) = self.replica.poll_transmit() {
             self.socket.send(Message::Binary(transmit.frame.into())).await.unwrap();
@@ -323,7 +325,7 @@ impl Visitor {
     async fn listen(&mut self) -> Vec<crdt_sync::Event> {
         let frame = tokio::time::timeout(Duration::from_mins(1), self.socket.next()).await.expect("the relay speaks");
         if let Some(Ok(Message::Binary(frame))) = frame {
-            self.replica.handle_message(Self::RELAY, &frame, crdt_sync::Now::default()).unwrap();
+            self.replica.handle_message(Self::RELAY, &frame, crdt_sync::sans_io::Now::default()).unwrap();
         }
         self.transmit().await;
         std::iter::from_fn(|| self.replica.poll_event()).collect()
@@ -386,8 +388,8 @@ async fn what_one_link_shows_is_bounded_and_takes_nothing_from_others() {
         flood.say(&[number; 4_000]).await;
     }
     // The relay takes one frame after the other: once the last is stored, all that was said before was heard.
-    flood.replica.edit(crdt_sync::Now::default(), |board| board.notes().entry("end").write("x")).unwrap();
-    flood.replica.flush(crdt_sync::Now::default());
+    flood.replica.edit(crdt_sync::sans_io::Now::default(), |board| board.notes().entry("end").write("x")).unwrap();
+    flood.replica.flush(crdt_sync::sans_io::Now::default());
     flood.transmit().await;
     let guest = running.relay.document("shared").await.unwrap();
     until(|| !guest.node().received().is_empty()).await;

@@ -7,10 +7,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use crdt_sync::drive::engine::{Engine, Ride, Riding, Status, ride};
 use crdt_sync::drive::{Node, hint};
-use crdt_sync::{Batch, Config, Fault, Faults, Limits, Loaded, LogRecord, MemoryStorage, Storage, StorageError};
+use crdt_sync::internal::sim::{Fault, Faults};
+use crdt_sync::store::{Batch, Loaded, LogRecord, Storage, StorageError};
+use crdt_sync::{Config, Limits, MemoryStorage};
 use tokio::time::sleep;
 
 use self::model::{Log, Model, Unreliable, Weather};

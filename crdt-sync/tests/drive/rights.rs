@@ -165,7 +165,7 @@ async fn new_rules_send_away_whom_they_no_longer_admit() {
     let mut old = entered(&running.address, Some("old"), "board").await;
     let mut kept = entered(&running.address, Some("kept"), "board").await;
     let read = |text: &str| {
-        let mut config = crdt_sync::drive::relay::RelayConfig::parse(text).unwrap();
+        let mut config = crdt_sync::relay::RelayConfig::parse(text).unwrap();
         config.data = folder.path().to_owned();
         config
     };

@@ -3,7 +3,7 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_core::BoundedCounter;
+use crdt_core::types::counter::BoundedCounter;
 use crdt_sync::drive::{Node, RightsError, blocking, websocket};
 use crdt_sync::{Ack, Config, Level, MemoryStorage, ScopeId};
 

@@ -11,7 +11,7 @@ use crdt_core::OrSet;
 use crdt_sync::MemoryStorage;
 use crdt_sync::drive::tcp::{self, Security};
 use crdt_sync::drive::{Node, blocking};
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 use tokio::runtime::Runtime;
 
 use super::{config, soon};

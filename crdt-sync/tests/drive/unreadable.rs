@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use crdt_core::{
-    Causal, Custom, Delta, GSet, History, LwwMap, Merge as _, MvRegister, OrMap, OrSet, ReplicaId, Timestamp, Writer,
-};
+use crdt_core::types::map::LwwMap;
+use crdt_core::undo::History;
+use crdt_core::{Causal, Custom, Delta, GSet, Merge as _, MvRegister, OrMap, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::drive::{Node, NodeError, blocking};
-use crdt_sync::{Config, EditError, MemoryStorage, RedbStorage, ScopeId};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId};
 use serde::{Deserialize, Serialize};
 
 macro_rules! elements {
@@ -123,7 +124,7 @@ fn a_store_with_such_a_value_opens_and_keeps_it_and_passes_it_on_and_reports_it(
 /// Returns a set with this element, as an earlier release has written it.
 fn stored<T: Custom>(element: &T) -> Causal<OrSet<T>> {
     let mut untyped = Causal::<OrSet<crdt_core::Value>>::new();
-    let value = crdt_core::Element::to_value(element);
+    let value = crdt_core::values::Element::to_value(element);
     let (delta, _) = untyped.edit(&mut Writer::new(ReplicaId::from_u128(1)), |set| set.insert(value));
     assert!(Delta::<OrSet<T>>::decode(&delta.encode()).is_ok());
     Causal::decode(&untyped.encode()).unwrap()
@@ -163,7 +164,7 @@ fn stored_values_with_a_renamed_or_omitted_variant_are_read() {
 #[test]
 fn no_guess_makes_an_element_of_a_value_that_the_type_cannot_have_written() {
     let mut untyped = Causal::<OrSet<crdt_core::Value>>::new();
-    let value = crdt_core::Element::to_value(&untagged_host());
+    let value = crdt_core::values::Element::to_value(&untagged_host());
     let _ = untyped.edit(&mut Writer::new(ReplicaId::from_u128(1)), |set| set.insert(value));
     assert!(Causal::<OrSet<Flattened>>::decode(&untyped.encode()).is_err());
 }

@@ -4,12 +4,13 @@ use std::assert_matches;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::consistency::SealError;
 use crdt_sync::drive::sequencer::{Page, Sequencer, SequencerError};
 use crdt_sync::drive::{ChangeError, Node, blocking};
-use crdt_sync::{
-    Ack, Batch, Config, Level, Loaded, LogRecord, MemoryStorage, ScopeId, SealError, Storage, StorageError, Voters,
-};
+use crdt_sync::store::{Batch, Loaded, LogRecord, Storage, StorageError};
+use crdt_sync::{Ack, Config, Level, MemoryStorage, ScopeId, Voters};
 
 use super::levels::{listen, voter, voter_of};
 use super::relay::Board;

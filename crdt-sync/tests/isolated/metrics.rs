@@ -12,10 +12,10 @@ use crdt_sync::metrics::{
     Counter, CounterFn, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit,
     set_global_recorder,
 };
-use crdt_sync::{
-    Ack, Batch, Config, Level, Loaded, LogRecord, MemoryStorage, Now, RepairTier, Replica, ScopeId, Storage,
-    StorageError, Tier, Voters,
-};
+use crdt_sync::monitoring::{RepairTier, Tier};
+use crdt_sync::sans_io::{Now, Replica};
+use crdt_sync::store::{Batch, Loaded, LogRecord, Storage, StorageError};
+use crdt_sync::{Ack, Config, Level, MemoryStorage, ScopeId, Voters};
 
 #[derive(Default)]
 struct Value(Mutex<f64>);
@@ -158,7 +158,8 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     soon("b has it, too", || a.behind() == 0 && b.behind() == 0);
 
     // What the machines counted is what was recorded, by tier and outcome.
-    let whole = |counted: &dyn Fn(&crdt_sync::Stats) -> u64| (counted(&a.stats()) + counted(&b.stats())) as f64;
+    let whole =
+        |counted: &dyn Fn(&crdt_sync::monitoring::Stats) -> u64| (counted(&a.stats()) + counted(&b.stats())) as f64;
     for (tier, name) in [(Tier::Push, "push"), (Tier::Repair, "repair"), (Tier::Control, "control")] {
         let name = |what: &str, way: &str| format!("crdt_sync_traffic_{what} direction={way} tier={name}");
         soon("bytes sent", || notes.read(&name("bytes", "sent")) == whole(&|stats| stats.sent_by(tier).bytes));
@@ -224,7 +225,7 @@ impl Storage for LacksACommit {
         self.0.commit(batches)
     }
 
-    fn records(&self, dots: &crdt_core::DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
+    fn records(&self, dots: &crdt_core::clocks::DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
         self.0.records(dots, bytes_max)
     }
 }

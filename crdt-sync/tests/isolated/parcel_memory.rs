@@ -3,7 +3,10 @@
 #![allow(clippy::print_stdout, reason = "what was measured is part of the result")]
 
 use crdt_core::{OrSet, ReplicaId};
-use crdt_sync::{Config, Limits, Loaded, Now, Plan, Replica, ScopeId};
+use crdt_sync::internal::messages::Plan;
+use crdt_sync::sans_io::{Now, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Limits, ScopeId};
 
 use crate::allocator;
 

@@ -5,11 +5,14 @@
 use std::process::{Command, Output};
 use std::sync::Arc;
 
-use crdt_core::{Canonical, Causal, Counter, Delta, Document, DotSet, OrMap, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    CancelReason, Config, FrameError, FrameReader, FrameWriter, Limits, LinkKind, Loaded, Message, Now, Open, Own,
-    ParcelError, Payload, PeerId, Plan, Record, RepairId, Replica, ScopeId, SummaryOf, with_check,
-};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical;
+use crdt_core::{Causal, Counter, Delta, Document, OrMap, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{CancelReason, FrameReader, FrameWriter, Message, Open, Plan, RepairId, SummaryOf};
+use crdt_sync::internal::{Payload, Record, with_check};
+use crdt_sync::sans_io::{FrameError, LinkKind, Now, Own, ParcelError, PeerId, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Limits, ScopeId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::allocator;
@@ -125,7 +128,7 @@ fn victim() -> (Replica<Counts>, FrameWriter) {
     victim.peer_up(PEER, LinkKind::Stream, now);
     let mut writer = FrameWriter::new(LinkKind::Stream, SCOPE, &Limits::default());
     let mut open = Open::new(BAD, 1, victim.config());
-    open.schema = <Counts as crdt_core::DotStore>::KIND as u64;
+    open.schema = <Counts as crdt_core::dot_store::DotStore>::KIND as u64;
     victim.handle_message(PEER, &writer.write(&Message::<Counts>::Open(open)), now).expect("an introduction");
     drain(&mut victim);
     (victim, writer)
@@ -257,7 +260,7 @@ fn parcels() {
     let (before, now) = (victim.state().encode(), Now::default());
     let mut writer = FrameWriter::new(LinkKind::Stream, SCOPE, &Limits::default());
     let mut open = Open::new(BAD, 1, victim.config());
-    open.schema = <Counts as crdt_core::DotStore>::KIND as u64;
+    open.schema = <Counts as crdt_core::dot_store::DotStore>::KIND as u64;
     let open = writer.write(&Message::<Counts>::Open(open));
     let amplifies = parcel(&[open.clone(), writer.write(&entries(&"k".repeat(4_000), 20_000, 1))]);
     let mut claims = b"crdt-sync\x01\x01".to_vec();

@@ -121,7 +121,8 @@ fn a_subscriber_hears_of_repairs_identities_and_refusals() {
 
 /// A store in which a replica has just begun, as both copies find it.
 fn copy_of(replica: crdt_core::ReplicaId, scope: ScopeId) -> MemoryStorage {
-    use crdt_sync::{Loaded, Now, Replica, Steady, Storage as _, Wall};
+    use crdt_sync::sans_io::{Now, Replica, Steady, Wall};
+    use crdt_sync::store::{Loaded, Storage as _};
     let now = Now { steady: Steady(0), wall: Wall(1_780_000_000_000) };
     let mut opened =
         Replica::<OrSet<String>>::open(Loaded::default(), Config::new(scope), replica, [0; 32], now).unwrap();

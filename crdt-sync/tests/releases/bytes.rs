@@ -2,10 +2,13 @@
 
 use std::assert_matches;
 
-use crdt_core::{
-    Anchor, BoundedCounter, Causal, Delta, Document, DotSet, Float, GCounter, GSet, Kind, LwwRegister, Max, Merge as _,
-    PnCounter, Summary, Value, VersionVector, decode,
-};
+use crdt_core::clocks::{DotSet, Summary};
+use crdt_core::codec::{Kind, decode};
+use crdt_core::lattice::Max;
+use crdt_core::types::Anchor;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::values::Float;
+use crdt_core::{Causal, Delta, Document, GCounter, GSet, LwwRegister, Merge as _, PnCounter, Value, VersionVector};
 
 use super::common::id;
 use super::samples::Samples;
@@ -101,8 +104,8 @@ fn stored_bytes_that_are_cut_or_have_a_bit_flipped_cause_no_panic() {
     let samples = Samples::all().last().unwrap();
     type Accepts = fn(&[u8]) -> bool;
     let decoders: [(Vec<u8>, Accepts); 4] = [
-        (samples.bytes("own.meta"), |bytes| crdt_sync::Meta::decode(bytes).is_ok()),
-        (samples.list("own.log").remove(0), |bytes| crdt_sync::Record::<Document>::decode(bytes).is_ok()),
+        (samples.bytes("own.meta"), |bytes| crdt_sync::store::Meta::decode(bytes).is_ok()),
+        (samples.list("own.log").remove(0), |bytes| crdt_sync::internal::Record::<Document>::decode(bytes).is_ok()),
         (samples.bytes("voter.token"), |bytes| String::from_utf8_lossy(bytes).parse::<crdt_sync::Token>().is_ok()),
         (samples.bytes("notebook.json"), |bytes| serde_json::from_slice::<Causal<Document>>(bytes).is_ok()),
     ];

@@ -1,7 +1,9 @@
-//! What the writer and the tests share. It compiles against every release.
+//! What the writer and the tests share.
 
 use crdt_core::{Document, ReplicaId};
-use crdt_sync::{Config, LinkKind, MemoryStorage, Now, PeerId, Replica, ScopeId, Steady, Storage, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, MemoryStorage, ScopeId};
 
 pub(crate) const NAME: &str = "board";
 pub(crate) const NOW: Now = Now { steady: Steady(0), wall: Wall(1_780_000_000_000) };

@@ -1,7 +1,7 @@
 //! The folder of a `Documents`, closed and as a kill has left it.
 
 use crdt_core::{Causal, Document, EditError, LwwRegister, Text, Value, WholeJson, WholeList};
-use crdt_sync::prelude::{Documents, Endpoint};
+use crdt_sync::app::{Documents, Endpoint};
 use crdt_sync::relay::{Relay, RelayConfig};
 use tokio::net::TcpListener;
 

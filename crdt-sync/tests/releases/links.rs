@@ -4,11 +4,13 @@ use std::assert_matches;
 use std::io::{Read as _, Write as _};
 
 use crdt_core::Document;
-use crdt_sync::drive::relay::Relay;
+use crdt_sync::access::RefuseReason;
 use crdt_sync::drive::{Node, blocking, tcp};
-use crdt_sync::{
-    Event, FrameError, FrameReader, Limits, LinkKind, MemoryStorage, Message, RefuseReason, ScopeId, with_check,
-};
+use crdt_sync::internal::messages::{FrameReader, Message};
+use crdt_sync::internal::with_check;
+use crdt_sync::relay::Relay;
+use crdt_sync::sans_io::{FrameError, LinkKind};
+use crdt_sync::{Event, Limits, MemoryStorage, ScopeId};
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_tungstenite::tungstenite::{self, ClientRequestBuilder};

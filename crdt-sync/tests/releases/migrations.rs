@@ -1,6 +1,8 @@
 //! A migration that a release has run does not run again.
 
-use crdt_core::{Causal, DotStore as _, EditError, LwwRegister, Merge as _, Migration, Migrator, Text};
+use crdt_core::dot_store::DotStore as _;
+use crdt_core::migrations::{Migration, Migrator};
+use crdt_core::{Causal, EditError, LwwRegister, Merge as _, Text};
 
 use super::samples::Samples;
 

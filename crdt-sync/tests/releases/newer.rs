@@ -7,12 +7,13 @@ use std::path::Path;
 use std::process::Command;
 
 use crdt_core::{Causal, Document};
+use crdt_sync::access::RefuseReason;
 use crdt_sync::drive::Node;
 use crdt_sync::drive::engine::{Ride, ride};
-use crdt_sync::{
-    Batch, Config, Event, LinkKind, Loaded, MemoryStorage, Meta, OpenError, RedbStorage, RefuseReason, Replica,
-    Storage as _, StorageFault, Token, with_check,
-};
+use crdt_sync::internal::with_check;
+use crdt_sync::sans_io::{LinkKind, OpenError, Replica};
+use crdt_sync::store::{Batch, Loaded, Meta, Storage as _, StorageFault};
+use crdt_sync::{Config, Event, MemoryStorage, RedbStorage, Token};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
 
 use super::common::{LINK, NOW, Stored, config, id};

@@ -1,9 +1,12 @@
 //! Votes, feeds, tokens, and the logs of engines and sequencers.
 
-use crdt_core::{Change, Document, DotSet};
+use crdt_core::Document;
+use crdt_core::changes::Change;
+use crdt_core::clocks::DotSet;
 use crdt_sync::drive::Node;
 use crdt_sync::drive::engine::ride;
-use crdt_sync::{Config, FeedCursor, MemoryStorage, RedbStorage, Token, Voters};
+use crdt_sync::feed::FeedCursor;
+use crdt_sync::{Config, MemoryStorage, RedbStorage, Token, Voters};
 
 use super::common::{config, id};
 use super::logs::{LONG, quick};

@@ -1,8 +1,10 @@
 //! What the first two releases lack: trees, rich text, JSON and versions. And the settings of the relay.
 
-use crdt_core::{Archive, Causal, Json, Parent, RichText, Text, Tree, Value};
+use crdt_core::archive::Archive;
+use crdt_core::types::tree::Parent;
+use crdt_core::{Causal, Json, RichText, Text, Tree, Value};
 use crdt_sync::RedbStorage;
-use crdt_sync::drive::relay::RelayConfig;
+use crdt_sync::relay::RelayConfig;
 
 use super::common::{NOW, Stored, config};
 use super::samples::Samples;

@@ -1,6 +1,6 @@
 //! Keystrokes that point at the bytes of earlier ones.
 
-use crdt_sync::{DeltaCodec, LinkKind};
+use crdt_sync::sans_io::{DeltaCodec, LinkKind};
 
 use super::common::{LINK, NOW, Stored};
 use super::samples::Samples;

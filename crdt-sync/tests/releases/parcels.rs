@@ -1,6 +1,6 @@
 //! Parcels of each plan.
 
-use crdt_sync::ParcelError;
+use crdt_sync::sans_io::ParcelError;
 
 use super::common::{NOW, Stored};
 use super::samples::{Samples, items, resealed};

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use crdt_core::{Causal, Document};
-use crdt_sync::drive::relay::RelayConfig;
+use crdt_sync::relay::RelayConfig;
 use tempfile::TempDir;
 
 use super::common::{NOW, Stored};

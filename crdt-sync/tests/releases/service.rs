@@ -1,6 +1,8 @@
 //! Expiring maps and merged fields keep their values and their deadlines.
 
-use crdt_core::{Causal, Counter, Delta, ExpiringMap, LwwRegister, Max, Merge as _, Merged, Timestamp, Writer};
+use crdt_core::lattice::Max;
+use crdt_core::types::register::Merged;
+use crdt_core::{Causal, Counter, Delta, ExpiringMap, LwwRegister, Merge as _, Timestamp, Writer};
 
 use super::common::id;
 use super::samples::Samples;

@@ -3,10 +3,15 @@
 use std::assert_matches;
 use std::fs;
 
-use crdt_core::{Causal, Document, Dot, DotSet, ReplicaId, decode};
-use crdt_sync::drive::relay::Relay;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::decode;
+use crdt_core::{Causal, Document, ReplicaId};
 use crdt_sync::drive::{Node, websocket};
-use crdt_sync::{Batch, LinkKind, LogRecord, MemoryStorage, Meta, Record, RedbStorage, Storage, StorageFault};
+use crdt_sync::internal::Record;
+use crdt_sync::relay::Relay;
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::store::{Batch, LogRecord, Meta, Storage, StorageFault};
+use crdt_sync::{MemoryStorage, RedbStorage};
 
 use super::common::{NOW, Stored, config, id};
 use super::samples::{Samples, replaced, until};

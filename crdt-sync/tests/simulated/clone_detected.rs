@@ -1,8 +1,8 @@
 //! Disks that are copied, and backups that are brought back.
 
 use crate::{at, earn, met, play, put, settle, tags};
-use crdt_sync::Fault;
-use crdt_sync::sim::{Check, Household, Marker, Profile, Step, Topology, World};
+use crdt_sync::internal::sim::{Fault, Household, Marker, World};
+use crdt_sync::sim::{Check, Profile, Step, Topology};
 
 #[test]
 fn a_clone_takes_a_fresh_id_before_its_first_edit() {

@@ -1,7 +1,8 @@
 //! A replica stops at every moment of a short story, with every part of what was on its way to the disk.
 
 use crate::{earn, met, play, put, settle, take_out};
-use crdt_sync::sim::{Profile, Step, World};
+use crdt_sync::internal::sim::World;
+use crdt_sync::sim::{Profile, Step};
 
 #[test]
 fn wherever_a_replica_stops_nothing_acknowledged_is_lost_and_no_dot_is_made_twice() {

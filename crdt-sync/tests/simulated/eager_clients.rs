@@ -1,7 +1,8 @@
 //! Random schedules in which one end of each stream opens the first repair right behind its introduction.
 
-use crdt_sync::LinkKind;
-use crdt_sync::sim::{Household, Plan, Profile, Schedule, World};
+use crdt_sync::internal::sim::{Household, World};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::sim::{Plan, Profile, Schedule};
 use crdt_test_cases::few_or_full;
 
 fn on_streams(profile: &mut Profile) {

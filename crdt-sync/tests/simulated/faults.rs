@@ -3,12 +3,16 @@
 //!
 //! `cargo test -p crdt-sync --test simulated faults:: -- --nocapture` prints the table.
 
-use crdt_core::{DotStore, ReplicaId};
-use crdt_sync::sim::{Check, Counterexample, Household, HouseholdOp, Plan, Profile, Topology, hunt};
-use crdt_sync::{
-    Config, Durability, Fault, FrameReader, FrameWriter, LinkKind, Loaded, Message, Mode, Now, Open, PeerId,
-    RefuseReason, Replica, ScopeId, Steady, Wall, with_check,
-};
+use crdt_core::ReplicaId;
+use crdt_core::dot_store::DotStore;
+use crdt_sync::access::RefuseReason;
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message, Open};
+use crdt_sync::internal::sim::{Fault, Household, HouseholdOp, hunt};
+use crdt_sync::internal::with_check;
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::sim::{Check, Counterexample, Plan, Profile, Topology};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Durability, Mode, ScopeId};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -76,7 +80,7 @@ fn datagrams(profile: &mut Profile) {
 fn compared(profile: &mut Profile) {
     profile.config.limits.whole_bytes_max = 0;
     profile.config.limits.log_bytes_max = 0;
-    profile.config.plan = Some(crdt_sync::Plan::Sketch);
+    profile.config.plan = Some(crdt_sync::internal::messages::Plan::Sketch);
 }
 
 /// Pushes get lost, and only repairs bring what was in them.

@@ -1,7 +1,8 @@
 //! Groups whose members do not all hear each other.
 
-use crdt_sync::sim::{Check, Household, Plan, Profile, Step, Topology, Violation, World, search};
-use crdt_sync::{Fault, Faults, LinkKind};
+use crdt_sync::internal::sim::{Fault, Faults, Household, World};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::sim::{Check, Plan, Profile, Step, Topology, Violation, search};
 use crdt_test_cases::few_or_full;
 
 use crate::earn;

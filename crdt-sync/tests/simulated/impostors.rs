@@ -1,6 +1,7 @@
 //! Three voters and two honest writers, among clients that speak for the voters.
 
-use crdt_sync::sim::{Chance, Household, Plan, Profile, Schedule, Step, Topology, World};
+use crdt_sync::internal::sim::{Chance, Household, World};
+use crdt_sync::sim::{Plan, Profile, Schedule, Step, Topology};
 use crdt_sync::{Durability, Mode};
 use crdt_test_cases::few_or_full;
 

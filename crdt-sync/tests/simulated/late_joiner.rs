@@ -3,7 +3,7 @@
 use crate::{at, earn, met, play, put, settle, tags, take_out};
 use crdt_sync::sim::{Profile, Step};
 
-fn history() -> Vec<Step<crdt_sync::sim::HouseholdOp>> {
+fn history() -> Vec<Step<crdt_sync::internal::sim::HouseholdOp>> {
     let mut steps = vec![Step::Crash(2, 0)];
     for round in 0..60 {
         steps.extend([Step::Edit(round % 2, earn(1)), Step::Edit(0, put(1)), Step::Edit(1, take_out(1))]);

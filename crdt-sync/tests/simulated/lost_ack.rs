@@ -1,7 +1,7 @@
 //! Half of all frames are lost, acknowledgements as well.
 
 use crate::{at, earn, met, play, settle};
-use crdt_sync::LinkKind;
+use crdt_sync::sans_io::LinkKind;
 use crdt_sync::sim::{Profile, Step, Weather};
 
 #[test]

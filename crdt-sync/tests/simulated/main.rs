@@ -27,8 +27,9 @@ mod stale_peer_returns;
 mod stored;
 
 use crdt_core::laws::op::{CounterOp, Either, SetOp};
-use crdt_sync::Replica;
-use crdt_sync::sim::{Household, HouseholdOp, Profile, Step, World};
+use crdt_sync::internal::sim::{Household, HouseholdOp, World};
+use crdt_sync::sans_io::Replica;
+use crdt_sync::sim::{Profile, Step};
 
 /// Takes steps one after the other.
 fn play(world: &mut World<Household>, steps: impl IntoIterator<Item = Step<HouseholdOp>>) {

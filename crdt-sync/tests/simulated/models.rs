@@ -1,6 +1,7 @@
 //! A node's replica reaches its data through trait objects, and `Replica<S>` directly. Both must do the same.
 
-use crdt_sync::sim::{Household, Plan, Schedule, Tally, run, run_erased};
+use crdt_sync::internal::sim::{Household, run_erased};
+use crdt_sync::sim::{Plan, Schedule, Tally, run};
 use crdt_test_cases::few_or_full;
 
 #[test]

@@ -1,7 +1,7 @@
 //! Nothing passes, both sides go on, and then they meet again.
 
 use crate::{at, earn, met, play, put, settle, tags, take_out};
-use crdt_sync::LinkKind;
+use crdt_sync::sans_io::LinkKind;
 use crdt_sync::sim::{Profile, Step};
 
 fn profile(kind: LinkKind) -> Profile {

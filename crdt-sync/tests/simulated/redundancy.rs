@@ -1,8 +1,8 @@
 //! How often a payload travels.
 
 use crate::{earn, met, play};
-use crdt_sync::sim::{Household, Profile, Step, Topology, World};
-use crdt_sync::{Fault, Faults};
+use crdt_sync::internal::sim::{Fault, Faults, Household, World};
+use crdt_sync::sim::{Profile, Step, Topology};
 
 /// Records that came, over those that had to.
 fn redundancy(topology: Topology, faults: impl Into<Faults>) -> f64 {

@@ -1,7 +1,9 @@
 //! A disk is put back, and nothing on its machine shows it. The replica is edited before it meets a peer.
 
-use crdt_sync::sim::{Check, Household, HouseholdOp, Marker, Plan, Profile, Schedule, Step, Tally, run};
-use crdt_sync::{Fault, LinkKind, Mode};
+use crdt_sync::Mode;
+use crdt_sync::internal::sim::{Fault, Household, HouseholdOp, Marker};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::sim::{Check, Plan, Profile, Schedule, Step, Tally, run};
 use crdt_test_cases::few_or_full;
 
 use crate::{earn, put, take_out};

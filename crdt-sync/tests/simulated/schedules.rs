@@ -5,7 +5,8 @@
 
 use crdt_core::OrSet;
 use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, survey};
+use crdt_sync::internal::sim::{Household, survey};
+use crdt_sync::sim::{Plan, Profile, Schedule, Tally, check, run};
 use crdt_sync::{Durability, Mode};
 use crdt_test_cases::few_or_full;
 

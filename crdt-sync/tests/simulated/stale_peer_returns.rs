@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use crate::{at, earn, met, play, put, settle, tags, take_out};
-use crdt_sync::Standing;
+use crdt_sync::monitoring::Standing;
 use crdt_sync::sim::{Profile, Step};
 
 #[test]

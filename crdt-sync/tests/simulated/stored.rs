@@ -5,13 +5,16 @@
 use std::time::Duration;
 
 use crdt_core::laws::op::{CounterOp, Either, MapOp, RegisterOp, SetOp, StampedOp};
+use crdt_sync::internal::messages::Plan;
+use crdt_sync::internal::sim::{HouseholdOp, Marker};
+use crdt_sync::sans_io::LinkKind;
 use crdt_sync::sim::Step::{
     Backup, Borrow, Break, ClientRead, ClientWrite, Close, Commit, Courier, Crash, Crowd, Cut, CutOneWay, Damage, Edit,
     FailFlush, FailedEdit, Flush, GiveBack, Heal, Hostile, JumpClock, Loss, Pack, Relapse, Repair, Request, Restart,
     Restore, Retire, Rot, SlowDisk, Unpack, Vanish, Wait,
 };
-use crdt_sync::sim::{self, HouseholdOp, Marker, Profile, Schedule, Step, Topology};
-use crdt_sync::{Ack, Durability, Level, LinkKind, Mode, Plan};
+use crdt_sync::sim::{Profile, Schedule, Step, Topology};
+use crdt_sync::{Ack, Durability, Level, Mode, sim};
 
 /// What went wrong, and the schedule.
 pub(crate) type Stored<Op> = (&'static str, Schedule<Op>);

@@ -3,11 +3,14 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
-use crdt_sync::{
-    Ack, Answer, Ask, Call, Config, Durability, Event, Guarantees, Level, LevelError, Loaded, Message, Mode, Now,
-    OpenError, Outcome, Record, Replica, Session, SessionError, Token, TokenError, Verdict, Voters,
-};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::consistency::{Guarantees, LevelError};
+use crdt_sync::internal::Record;
+use crdt_sync::internal::messages::{Answer, Ask, Message, Verdict};
+use crdt_sync::sans_io::{Call, Now, OpenError, Outcome, Replica, Session, SessionError};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Ack, Config, Durability, Event, Level, Mode, Token, TokenError, Voters};
 
 use crate::net::{Net, Shop};
 
@@ -146,7 +149,7 @@ fn an_edit_is_acknowledged_once_most_voters_have_it_on_disk() {
     // It stands, and may be asked for again.
     net.stuck[1] = false;
     let now = net.now();
-    (1..50).for_each(|ticket| net.replicas[1].0.durable(crdt_sync::Ticket(ticket), now));
+    (1..50).for_each(|ticket| net.replicas[1].0.durable(crdt_sync::sans_io::Ticket(ticket), now));
     net.drain();
     let dots = receipt.dots.clone();
     net.replicas[0].0.acknowledge(&dots, Ack::Majority, now.steady + Duration::from_millis(400), now).unwrap();
@@ -276,7 +279,7 @@ fn the_last_edit_of_a_voter_that_died_with_it_is_not_asked_for_any_longer() {
     net.say(&mut voter, Message::Prune(Vec::new()));
     let asked =
         voter.told.iter().find_map(|message| if let Message::Ask(ask) = message { Some(ask.call) } else { None });
-    let frontier: DotSet = [crdt_core::Dot::new(id(2), 1).unwrap()].into_iter().collect();
+    let frontier: DotSet = [crdt_core::clocks::Dot::new(id(2), 1).unwrap()].into_iter().collect();
     net.say(&mut voter, Message::Answer(Answer { of: None, call: asked.unwrap(), verdict: Verdict::Yes, frontier }));
     let wants = |net: &Net| net.heard[0].iter().filter(|frame| frame[1] == 4).count();
     net.pass(3_000);
@@ -319,7 +322,7 @@ fn edits_of_very_many_replicas_are_confirmed_by_one_dot() {
 
     // Who may not make that dot asks nobody.
     let now = net.now();
-    let unknown = (50..54).map(|at| crdt_core::Dot::new(id(at), 1).unwrap()).collect();
+    let unknown = (50..54).map(|at| crdt_core::clocks::Dot::new(id(at), 1).unwrap()).collect();
     net.replicas[0].0.acknowledge(&unknown, Ack::Peers(1), now.steady, now).unwrap();
     net.drain();
     assert_matches!(&answers(&mut net, 0)[..], [(_, Outcome::Busy)]);
@@ -348,8 +351,9 @@ fn tokens_can_be_read_however_many_replicas_write_at_once() {
     for first in [1_000, 2_000] {
         let record = |at: u128| {
             let replica = ReplicaId::from_u128((first + at).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835));
-            let own = crdt_sync::Own { replica, first: 1, last: 1 };
-            let payload = crdt_sync::Payload::Edit(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+            let own = crdt_sync::sans_io::Own { replica, first: 1, last: 1 };
+            let payload =
+                crdt_sync::internal::Payload::Edit(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
             let time = crdt_core::Timestamp::new(1, 0);
             std::sync::Arc::new(Record { own, after: DotSet::new(), time, payload, extensions: Vec::new() })
         };
@@ -371,7 +375,7 @@ fn a_token_that_a_client_made_up_disturbs_nobody() {
     net.link(0, 1);
     (0..2).for_each(|at| put(&mut net, at, "milk"));
     net.pass(1_000);
-    let made_up = |at, last| crdt_core::Dot::new(id(at), last).unwrap();
+    let made_up = |at, last| crdt_core::clocks::Dot::new(id(at), last).unwrap();
     let asked = |net: &Net| net.heard[0].iter().filter(|frame| [4, 26].contains(&frame[1])).count();
     let (now, before) = (net.now(), asked(&net));
     let by = now.steady + Duration::from_secs(20);
@@ -454,7 +458,7 @@ fn replicas_with_other_voters_and_strangers_to_the_vote_answer_no() {
 fn a_question_that_waits_too_long_or_is_one_too_many_is_answered_no() {
     let mut net = Net::new(1);
     let mut stranger = net.stranger(0, 77);
-    let need: DotSet = [crdt_core::Dot::new(id(50), 3).unwrap()].into_iter().collect();
+    let need: DotSet = [crdt_core::clocks::Dot::new(id(50), 3).unwrap()].into_iter().collect();
     let ask = |call| {
         Message::Ask(Ask {
             call,
@@ -491,11 +495,11 @@ fn calls_are_bounded_and_end_with_the_store() {
         config
     });
     let now = net.now();
-    let need: DotSet = [crdt_core::Dot::new(id(50), 3).unwrap()].into_iter().collect();
+    let need: DotSet = [crdt_core::clocks::Dot::new(id(50), 3).unwrap()].into_iter().collect();
     let calls = [(); 3].map(|()| net.replicas[0].0.wait_for(&need, now.steady + Duration::from_secs(1), now));
     net.drain();
     assert_eq!(answers(&mut net, 0), [(calls[2], Outcome::Busy)]);
-    net.replicas[0].0.persist_failed(crdt_sync::Ticket(9));
+    net.replicas[0].0.persist_failed(crdt_sync::sans_io::Ticket(9));
     let late = net.replicas[0].0.wait_for(&need, now.steady, now);
     net.drain();
     assert_eq!(answers(&mut net, 0), [calls[0], calls[1], late].map(|call| (call, Outcome::Closed)));
@@ -527,7 +531,7 @@ fn a_voter_that_could_forget_does_not_open() {
     assert_eq!(open(|config| config.durability = Durability::Lease), Err(OpenError::MayNotVote));
     assert_eq!(open(|config| config.durability = Durability::Memory), Err(OpenError::MayNotVote));
     assert_eq!(open(|config| config.mode = Mode::Fifo), Err(OpenError::MayNotVote));
-    assert_eq!(open(|config| config.role = crdt_sync::Role::Tab), Err(OpenError::MayNotVote));
+    assert_eq!(open(|config| config.role = crdt_sync::access::Role::Tab), Err(OpenError::MayNotVote));
 }
 
 #[test]
@@ -592,7 +596,7 @@ fn tokens_of_other_scopes_and_of_edits_that_cannot_be_are_refused() {
     let found = crdt_sync::ScopeId::named("another");
     let other = Session::open(replica, Some(Token::new(found)), Guarantees::ALL);
     assert_eq!(other, Err(SessionError::Token(TokenError::OtherScope { expected, found })));
-    let dots: DotSet = [crdt_core::Dot::new(id(9), 1 << 47).unwrap()].into_iter().collect();
+    let dots: DotSet = [crdt_core::clocks::Dot::new(id(9), 1 << 47).unwrap()].into_iter().collect();
     let forged = Session::open(replica, Some(Token::of(expected, &dots, &DotSet::new())), Guarantees::ALL);
     assert_eq!(forged, Err(SessionError::Token(TokenError::Corrupt)));
 }
@@ -779,7 +783,7 @@ fn a_patient_reader_and_a_silent_voter_leave_room_for_other_calls() {
 /// A client counted only the replicas that it had heard of, which was its home.
 #[test]
 fn a_client_waits_for_the_active_replicas_behind_its_home() {
-    for role in [crdt_sync::Role::Replica, crdt_sync::Role::Tab] {
+    for role in [crdt_sync::access::Role::Replica, crdt_sync::access::Role::Tab] {
         let (home, distant, page) = (0, 1, 2);
         let mut net = Net::with(3, |at, config| if at == page { Config { role, ..config } } else { config });
         net.link(home, distant);
@@ -815,7 +819,7 @@ fn a_client_waits_for_the_active_replicas_behind_its_home() {
 #[test]
 fn a_home_without_other_members_is_all_that_a_tab_waits_for() {
     let (home, page) = (0, 1);
-    let role = crdt_sync::Role::Tab;
+    let role = crdt_sync::access::Role::Tab;
     let mut net = Net::with(2, |at, config| if at == page { Config { role, ..config } } else { config });
     net.link(page, home);
     let link = net.link_to(page, home);
@@ -832,7 +836,7 @@ fn a_home_without_other_members_is_all_that_a_tab_waits_for() {
 #[test]
 fn nobody_waits_for_a_tab_that_was_open_for_long() {
     let (home, other, page) = (0, 1, 2);
-    let role = crdt_sync::Role::Tab;
+    let role = crdt_sync::access::Role::Tab;
     let mut net = Net::with(3, |at, config| if at == page { Config { role, ..config } } else { config });
     net.link(home, other);
     net.link(home, page);

@@ -1,7 +1,9 @@
 //! An edit of any size reaches subscribers, readers and stores whole, by each way that it can take.
 
-use crdt_core::DotSet;
-use crdt_sync::{Durability, Event, LinkKind, Storage as _};
+use crdt_core::clocks::DotSet;
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Durability, Event};
 
 use crate::chronicle::{Chronicle, seeds};
 use crate::net::{Net, Shop};
@@ -45,7 +47,7 @@ impl History {
     fn edit(&mut self, is_group: bool) {
         let (count, bytes) = ([2, 8, 40][self.random.below(3)], [3, 40, 400][self.random.below(3)]);
         let (nth, is_text) = (self.edits.len(), self.random.below(2) == 0);
-        let write = |shop: &mut <Shop as crdt_core::DotStore>::Cursor<'_>, part: usize| {
+        let write = |shop: &mut <Shop as crdt_core::dot_store::DotStore>::Cursor<'_>, part: usize| {
             shop.note().write(format!("{nth}/{part}"));
             if is_text {
                 shop.letter().insert(0, &"x".repeat(bytes));

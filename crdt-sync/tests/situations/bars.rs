@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use crdt_sync::crdt_core::{OrSet, ReplicaId};
-use crdt_sync::sim::Chance;
-use crdt_sync::{
-    Config, Event, FrameReader, LinkKind, Loaded, Message, Now, Own, PeerId, Replica, ScopeId, Steady, Wall,
-};
+use crdt_sync::internal::messages::{FrameReader, Message};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::sans_io::{LinkKind, Now, Own, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Event, ScopeId};
 
 mod levels;
 mod slots;

@@ -5,11 +5,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::net::{Net, Stranger};
-use crdt_core::{Delta, Dot, DotSet, ReplicaId, Timestamp};
-use crdt_sync::{
-    CancelReason, Config, Event, Hello, Limits, Message, Own, Payload, Plan, Record, RepairId, Role, Storage as _,
-    SummaryOf, Tier,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Delta, ReplicaId, Timestamp};
+use crdt_sync::access::Role;
+use crdt_sync::internal::messages::{CancelReason, Hello, Message, Plan, RepairId, SummaryOf};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::monitoring::Tier;
+use crdt_sync::sans_io::Own;
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, Event, Limits};
 
 /// A Hello of somebody who has nothing.
 fn hello(repair: u64) -> Hello {

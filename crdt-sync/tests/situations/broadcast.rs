@@ -2,10 +2,13 @@
 
 use std::cell::Cell;
 
-use crdt_core::{Element, OrSet, ReplicaId, Text, Value};
-use crdt_sync::{
-    Config, FrameReader, FrameWriter, LinkKind, MemoryStorage, Now, PeerId, Replica, Role, ScopeId, Storage as _,
-};
+use crdt_core::values::Element;
+use crdt_core::{OrSet, ReplicaId, Text, Value};
+use crdt_sync::access::Role;
+use crdt_sync::internal::messages::{FrameReader, FrameWriter};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica};
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, MemoryStorage, ScopeId};
 
 thread_local!(static ENCODINGS: Cell<usize> = const { Cell::new(0) });
 
@@ -111,7 +114,7 @@ impl Star {
     }
 
     /// An edit that is sent at once, after a pause.
-    fn edit(&mut self, at: usize, f: impl FnOnce(&mut <Page as crdt_core::DotStore>::Cursor<'_>)) {
+    fn edit(&mut self, at: usize, f: impl FnOnce(&mut <Page as crdt_core::dot_store::DotStore>::Cursor<'_>)) {
         self.now.steady.0 += 100;
         (self.receiving, self.sending) = (0, 0);
         let client = &mut self.clients[at].replica;

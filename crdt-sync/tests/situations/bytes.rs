@@ -3,8 +3,12 @@
 
 mod text;
 
-use crdt_sync::crdt_core::{DotStore, OrSet, ReplicaId};
-use crdt_sync::{Config, LinkKind, Loaded, Now, PeerId, RepairTier, Replica, ScopeId, Steady, Wall};
+use crdt_sync::crdt_core::dot_store::DotStore;
+use crdt_sync::crdt_core::{OrSet, ReplicaId};
+use crdt_sync::monitoring::RepairTier;
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 
 /// What each frame ends with to show that it was not damaged. The bars are about what is said, so they leave it out.
 const CHECK: usize = 4;

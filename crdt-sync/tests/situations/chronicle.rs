@@ -1,6 +1,6 @@
 //! Random edits, and what each was made on. It judges what a reader sees without merging anything.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::net::Net;
 

@@ -3,11 +3,12 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_core::{Causal, DotSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    Ballot, Call, Config, EditError, Event, Fate, FrameWriter, Level, LinkKind, Message, Open, Outcome, Payload,
-    PeerId, Record, SlotMessage, Voters,
-};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{Ballot, Fate, FrameWriter, Message, Open, SlotMessage};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{Call, EditError, LinkKind, Outcome, PeerId};
+use crdt_sync::{Config, Event, Level, Voters};
 
 use crate::net::{Net, Shop};
 
@@ -421,8 +422,10 @@ fn without_voters_nothing_is_committed() {
 
 #[test]
 fn a_commit_that_the_data_refuses_says_why_as_an_edit_does() {
+    use crdt_sync::ScopeId;
     use crdt_sync::crdt_core::{OrMap, Text};
-    use crdt_sync::{Loaded, Now, Replica, ScopeId};
+    use crdt_sync::sans_io::{Now, Replica};
+    use crdt_sync::store::Loaded;
     let config = Config { voters: Some(Voters::new([id(0)]).unwrap()), ..Config::new(ScopeId::named("notes")) };
     let now = Now::default();
     let mut notes = Replica::<OrMap<String, Text>>::open(Loaded::default(), config, id(0), [1; 32], now).unwrap();

@@ -7,11 +7,14 @@ mod growth;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::{Counter, Delta, Dot, DotSet, DotStore, Edit, OrSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    Cell, Config, Finish, FrameWriter, Hello, LinkKind, Loaded, Message, Now, Open, Own, Payload, PeerId, Plan, Record,
-    RepairId, Replica, ScopeId, Steady, SummaryOf, Wall,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Counter, Delta, Edit, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{Cell, Finish, FrameWriter, Hello, Message, Open, Plan, RepairId, SummaryOf};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{LinkKind, Now, Own, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 
 type Set = OrSet<u64>;
 

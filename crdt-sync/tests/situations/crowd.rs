@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use super::net::Net;
-use crdt_sync::{Ack, Config, Durability, Event, Outcome, Role, Tier, Traffic};
+use crdt_sync::access::Role;
+use crdt_sync::monitoring::{Tier, Traffic};
+use crdt_sync::sans_io::Outcome;
+use crdt_sync::{Ack, Config, Durability, Event};
 
 /// A relay, which is the first, and pages that keep nothing.
 fn relay_and_pages(pages: usize) -> Net {

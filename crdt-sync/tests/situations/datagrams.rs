@@ -1,6 +1,7 @@
 //! Messages that do not fit one datagram.
 
-use crdt_sync::{Event, LinkKind};
+use crdt_sync::Event;
+use crdt_sync::sans_io::LinkKind;
 
 use crate::bounds::hear_writers;
 use crate::net::Net;

@@ -1,7 +1,10 @@
 //! Replicas that leave for good, as in a service whose processes are replaced all the time.
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, EditError, MemoryStorage, Message, Standing, Voters};
+use crdt_sync::internal::messages::Message;
+use crdt_sync::monitoring::Standing;
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Config, MemoryStorage, Voters};
 
 use super::net::Net;
 

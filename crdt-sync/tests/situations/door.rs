@@ -4,10 +4,12 @@ use std::assert_matches;
 
 use super::net::{Net, Shop, with_byte};
 use crdt_core::ReplicaId;
-use crdt_sync::{
-    Authorise, CancelReason, Config, Event, FrameError, FrameReader, FrameWriter, Limits, LinkKind, Loaded, Message,
-    Now, Open, PeerId, Refuse, RefuseReason, RepairId, Replica, Role, ScopeId, Steady, Wall, with_check,
-};
+use crdt_sync::access::{Authorise, RefuseReason, Role};
+use crdt_sync::internal::messages::{CancelReason, FrameReader, FrameWriter, Message, Open, Refuse, RepairId};
+use crdt_sync::internal::with_check;
+use crdt_sync::sans_io::{FrameError, LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Event, Limits, ScopeId};
 
 const LINK: PeerId = PeerId(1);
 const NOW: Now = Now { steady: Steady(0), wall: Wall(1_780_000_000_000) };
@@ -34,7 +36,7 @@ impl Visit {
 
     fn open(config: &Config) -> Open {
         let mut open = Open::new(ReplicaId::from_u128(2), 1, config);
-        open.schema = <Shop as crdt_core::DotStore>::KIND as u64;
+        open.schema = <Shop as crdt_core::dot_store::DotStore>::KIND as u64;
         open
     }
 
@@ -78,7 +80,7 @@ fn is_closed(events: &[Event]) -> bool {
 
 #[test]
 fn one_that_says_nothing_of_its_types_fits_and_one_of_another_type_does_not() {
-    for (schema, fits) in [(0, true), (<Shop as crdt_core::DotStore>::KIND as u64, true), (77, false)] {
+    for (schema, fits) in [(0, true), (<Shop as crdt_core::dot_store::DotStore>::KIND as u64, true), (77, false)] {
         let mut visit = Visit::new(&config(), LinkKind::Stream);
         visit.say(&Message::Open(Open { schema, ..Visit::open(&config()) }));
         assert_eq!(visit.is_let_in(), fits, "{schema}");

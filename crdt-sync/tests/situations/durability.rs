@@ -1,7 +1,8 @@
 //! Nothing is shown before it is on disk.
 
 use super::net::Net;
-use crdt_sync::{Config, EditError, Event, Limits};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Config, Event, Limits};
 
 #[test]
 fn an_edit_that_is_not_on_disk_is_shown_to_nobody() {

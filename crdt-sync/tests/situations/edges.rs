@@ -4,10 +4,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::net::{Net, Shop};
 use crdt_core::ReplicaId;
-use crdt_sync::{
-    Config, Durability, EditError, Event, Limits, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Storage,
-    Wall, with_check,
-};
+use crdt_sync::internal::with_check;
+use crdt_sync::sans_io::{EditError, LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::{Loaded, Storage};
+use crdt_sync::{Config, Durability, Event, Limits, ScopeId};
 
 fn lease(_: usize, config: Config) -> Config {
     Config { durability: Durability::Lease, ..config }
@@ -219,7 +219,7 @@ fn a_repair_that_is_played_again_does_not_take_back_the_frontier() {
 #[test]
 fn a_hello_that_comes_twice_is_answered_once() {
     let log_alone = |_: usize, mut config: Config| {
-        config.plan = Some(crdt_sync::Plan::Log);
+        config.plan = Some(crdt_sync::internal::messages::Plan::Log);
         config
     };
     let mut net = Net::with(2, log_alone);

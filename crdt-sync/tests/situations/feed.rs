@@ -4,9 +4,14 @@ use std::assert_matches;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crdt_core::{Observed, Path, ReplicaId, Step};
-use crdt_sync::sim::Chance;
-use crdt_sync::{Config, Event, Feed, FeedCursor, FeedError, Loaded, OpenError, RepairTier, Replica, Storage, Voters};
+use crdt_core::ReplicaId;
+use crdt_core::changes::{Observed, Path, Step};
+use crdt_sync::feed::{Feed, FeedCursor, FeedError};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::monitoring::RepairTier;
+use crdt_sync::sans_io::{OpenError, Replica};
+use crdt_sync::store::{Loaded, Storage};
+use crdt_sync::{Config, Event, Voters};
 
 use crate::net::{Net, Shop};
 

@@ -3,7 +3,9 @@
 use std::collections::VecDeque;
 
 use crdt_core::{Counter, ReplicaId};
-use crdt_sync::{Config, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, ScopeId};
 
 const SCOPE: ScopeId = ScopeId::from_bytes(*b"a scope of tests");
 const LINK: PeerId = PeerId(0);

@@ -1,6 +1,6 @@
 //! A replica remembers where removed text stood, as long as somebody may be typing there.
 
-use crdt_core::DotStore as _;
+use crdt_core::dot_store::DotStore as _;
 
 use super::net::Net;
 

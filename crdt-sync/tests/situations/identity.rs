@@ -4,7 +4,11 @@ use super::net::{Net, Shop};
 use std::sync::Arc;
 
 use crdt_core::{Delta, ReplicaId};
-use crdt_sync::{Config, Durability, EditError, Event, Message, Payload, Record, Storage};
+use crdt_sync::internal::messages::Message;
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Durability, Event};
 
 fn id(number: u128) -> ReplicaId {
     ReplicaId::from_u128(number)
@@ -39,7 +43,7 @@ fn a_store_that_was_restored_from_a_copy_takes_a_fresh_id() {
     // The marker beside the store has moved on since the copy was made.
     copy.marker = copy.marker.map(|marker| marker ^ 1);
     let config = net.replicas[0].0.config().clone();
-    let restored = crdt_sync::Replica::<Shop>::open(copy, config, id(9), [0; 32], net.now()).unwrap();
+    let restored = crdt_sync::sans_io::Replica::<Shop>::open(copy, config, id(9), [0; 32], net.now()).unwrap();
     assert_eq!(restored.id(), id(9));
     assert_eq!(restored.state().note().values(), ["one"], "the data is kept, under the old id");
 }
@@ -80,14 +84,14 @@ fn a_copy_that_nobody_noticed_is_found_out_by_a_dot_it_did_not_make_and_nothing_
 /// edit is the sign.
 #[test]
 fn a_dot_that_was_not_made_here_is_noticed_wherever_it_is_named() {
-    let lost = crdt_core::Dot::new(id(1), 2).unwrap();
-    let other = |last| crdt_sync::Own { replica: id(7), first: last, last };
-    let record = |own: crdt_sync::Own, after: &[crdt_core::Dot], payload| {
+    let lost = crdt_core::clocks::Dot::new(id(1), 2).unwrap();
+    let other = |last| crdt_sync::sans_io::Own { replica: id(7), first: last, last };
+    let record = |own: crdt_sync::sans_io::Own, after: &[crdt_core::clocks::Dot], payload| {
         let after = after.iter().copied().collect();
         let time = crdt_core::Timestamp::new(1, 0);
         Message::Push(vec![Arc::new(Record { own, after, time, payload, extensions: Vec::new() })])
     };
-    let edit = |own: crdt_sync::Own, retired: &[crdt_core::Dot]| {
+    let edit = |own: crdt_sync::sans_io::Own, retired: &[crdt_core::clocks::Dot]| {
         Payload::Edit(Delta::retiring(own.to_dot_set(), retired.iter().copied().collect()))
     };
     let own = other(1);

@@ -21,7 +21,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "stores",
             "drive sim",
             "relay",
-            "app sans_io service",
+            "app internal sans_io service",
         ],
     ),
     ("stores", &["permissions", "files", "restore_marker", "redb", "log", "sqlite"]),
@@ -133,9 +133,7 @@ fn each_folder_imports_only_those_before_it() {
     let imports: Vec<_> =
         all.iter().flat_map(|(module, code)| paths(module, code).into_iter().map(move |path| (module, path))).collect();
     assert!(imports.len() > 1_000, "found only {} imports", imports.len());
-    // Programs know the relay as `drive::relay`, too.
-    let is_alias = |module: &Module, path: &Module| *module == ["drive"] && *path == ["relay"];
-    let wrong = imports.iter().filter(|(module, path)| !may_import(module, path) && !is_alias(module, path));
+    let wrong = imports.iter().filter(|(module, path)| !may_import(module, path));
     let wrong: Vec<_> =
         wrong.map(|(module, path)| format!("{} imports {}", module.join("::"), path.join("::"))).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");

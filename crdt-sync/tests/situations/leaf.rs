@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Ack, Event, Loaded, Outcome, Replica, Storage as _, Tier};
+use crdt_sync::monitoring::Tier;
+use crdt_sync::sans_io::{Outcome, Replica};
+use crdt_sync::store::{Loaded, Storage as _};
+use crdt_sync::{Ack, Event};
 
 use super::net::{Net, Shop};
 

@@ -2,7 +2,10 @@
 
 use super::net::{Net, Shop};
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, EditError, Event, PeerId, Replica, Role, Storage};
+use crdt_sync::access::Role;
+use crdt_sync::sans_io::{EditError, PeerId, Replica};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Event};
 
 fn home_and_tabs(tabs: usize) -> Net {
     let role = |at: usize, config: Config| Config { role: if at == 0 { Role::Replica } else { Role::Tab }, ..config };

@@ -4,8 +4,12 @@
 use std::sync::Arc;
 
 use super::net::{Net, Shop, Stranger};
-use crdt_core::{Delta, DotSet, ReplicaId, Timestamp};
-use crdt_sync::{Event, FrameError, Limits, Message, Own, Payload, Record};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Delta, ReplicaId, Timestamp};
+use crdt_sync::internal::messages::Message;
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{FrameError, Own};
+use crdt_sync::{Event, Limits};
 
 const WRITER: ReplicaId = ReplicaId::from_u128(900);
 

@@ -1,6 +1,7 @@
 //! Replicas that live as long as their memory does.
 
-use crdt_sync::{Config, Durability, Event, Storage};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Durability, Event};
 
 use crate::net::Net;
 
@@ -40,7 +41,7 @@ fn one_in_memory_makes_no_batch_and_no_record_and_a_late_peer_gets_all() {
 #[test]
 fn one_in_memory_keeps_no_log_for_a_hint_link() {
     let mut net = Net::with(2, in_memory);
-    net.link_as(crdt_sync::LinkKind::Hint, 0, 1);
+    net.link_as(crdt_sync::sans_io::LinkKind::Hint, 0, 1);
     for n in 0..30 {
         net.edit(0, |shop| shop.items().entry(format!("item {n}")).add(1));
         net.pass(100);

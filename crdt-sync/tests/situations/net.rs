@@ -3,11 +3,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crdt_core::{BoundedCounter, Counter, GMap, MvRegister, OrMap, OrSet, ReplicaId};
-use crdt_sync::{
-    Config, Event, FrameError, FrameReader, FrameWriter, LinkKind, MemoryStorage, Message, Now, Open, PeerId, Replica,
-    ScopeId, Steady, Storage, Voters, Wall, with_check,
-};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
+use crdt_core::{Counter, MvRegister, OrMap, OrSet, ReplicaId};
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message, Open};
+use crdt_sync::internal::with_check;
+use crdt_sync::sans_io::{FrameError, LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Event, MemoryStorage, ScopeId, Voters};
 
 crdt_core::fields! {
     pub(crate) struct Shop {
@@ -181,7 +184,7 @@ impl Net {
         let (now, link) = (self.now(), PeerId(u64::MAX - self.strangers));
         let config = self.replicas[at].0.config().clone();
         let mut open = Open::new(ReplicaId::from_u128(id), 1, &config);
-        open.schema = <Shop as crdt_core::DotStore>::KIND as u64;
+        open.schema = <Shop as crdt_core::dot_store::DotStore>::KIND as u64;
         let writer = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
         let mut reader = FrameReader::new(LinkKind::Stream, config.scope, &config.limits);
         let mut stranger = Stranger { at, link, writer, told: Vec::new() };
@@ -322,7 +325,11 @@ impl Net {
         self.time = until;
     }
 
-    pub(crate) fn edit(&mut self, at: usize, f: impl FnOnce(&mut <Shop as crdt_core::DotStore>::Cursor<'_>)) {
+    pub(crate) fn edit(
+        &mut self,
+        at: usize,
+        f: impl FnOnce(&mut <Shop as crdt_core::dot_store::DotStore>::Cursor<'_>),
+    ) {
         let now = self.now();
         self.replicas[at].0.edit(now, f).unwrap();
         self.drain();
@@ -350,7 +357,7 @@ impl Net {
     }
 
     fn reopen(&mut self, at: usize, config: Config, fresh: u128, restarted: bool) {
-        let loaded = crdt_sync::Loaded { is_newest: !restarted, ..self.replicas[at].1.load().unwrap() };
+        let loaded = crdt_sync::store::Loaded { is_newest: !restarted, ..self.replicas[at].1.load().unwrap() };
         let id = ReplicaId::from_u128(fresh);
         self.replicas[at].0 = Replica::open(loaded, config, id, [fresh as u8; 32], self.now()).unwrap();
         self.drain();

@@ -3,7 +3,8 @@
 //! The holder removes that edit and keeps no log. So all replicas will agree that the new edit under the same dot is gone, and
 //! only the nonce of the lost opening shows the loss.
 
-use crdt_sync::{Event, LinkKind, MemoryStorage};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::{Event, MemoryStorage};
 
 use crate::asking::put;
 use crate::net::Net;

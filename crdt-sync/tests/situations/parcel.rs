@@ -4,7 +4,10 @@ use std::assert_matches;
 
 use super::net::{Net, Shop};
 use crdt_core::{Causal, Merge, ReplicaId};
-use crdt_sync::{Config, Limits, Mode, Now, ParcelError, Plan, Replica, ScopeId, Storage};
+use crdt_sync::internal::messages::Plan;
+use crdt_sync::sans_io::{Now, ParcelError, Replica};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Limits, Mode, ScopeId};
 
 impl Net {
     fn request(&mut self, at: usize) -> Vec<u8> {

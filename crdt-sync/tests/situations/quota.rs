@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, Event, Outcome, Replica, Storage as _, Voters};
+use crdt_sync::sans_io::{Outcome, Replica};
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, Event, Voters};
 
 use crate::chronicle::{Chronicle, seeds};
 use crate::net::Net;

@@ -2,7 +2,9 @@
 
 use super::net::Net;
 use crdt_core::ReplicaId;
-use crdt_sync::{Event, Message, RefuseReason};
+use crdt_sync::Event;
+use crdt_sync::access::RefuseReason;
+use crdt_sync::internal::messages::Message;
 
 fn note(net: &Net, at: usize) -> Vec<String> {
     net.replicas[at].0.state().note().values().into_iter().cloned().collect()

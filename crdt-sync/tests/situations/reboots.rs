@@ -1,7 +1,7 @@
 //! Computers that restart at any moment, with intact disks. What a store was promised does not depend on its id of the moment.
 
-use crdt_core::DotSet;
-use crdt_sync::LinkKind;
+use crdt_core::clocks::DotSet;
+use crdt_sync::sans_io::LinkKind;
 
 use crate::asking::{id, put};
 use crate::chronicle::seeds;

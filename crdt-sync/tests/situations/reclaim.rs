@@ -5,9 +5,11 @@ mod model;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, ReplicaId};
-use crdt_sync::sim::Chance;
-use crdt_sync::{Ack, Config, Event, Level, Outcome, Replica, Voters};
+use crdt_core::ReplicaId;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::sans_io::{Outcome, Replica};
+use crdt_sync::{Ack, Config, Event, Level, Voters};
 
 use crate::net::{Net, Shop};
 

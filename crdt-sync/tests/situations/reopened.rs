@@ -5,11 +5,13 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::{DotSet, OrSet, ReplicaId};
-use crdt_sync::{
-    Ack, Answer, Call, Config, Event, LinkKind, Loaded, Message, Now, Outcome, PeerId, Record, Replica, ScopeId,
-    SlotMessage, Steady, Verdict, Voters, Wall,
-};
+use crdt_core::clocks::DotSet;
+use crdt_core::{OrSet, ReplicaId};
+use crdt_sync::internal::Record;
+use crdt_sync::internal::messages::{Answer, Message, SlotMessage, Verdict};
+use crdt_sync::sans_io::{Call, LinkKind, Now, Outcome, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Ack, Config, Event, ScopeId, Voters};
 
 use crate::net::{Net, Shop, Stranger};
 

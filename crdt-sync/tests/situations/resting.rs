@@ -1,6 +1,6 @@
 //! Links on which periodic repairs pause.
 
-use crdt_sync::Tier;
+use crdt_sync::monitoring::Tier;
 
 use super::net::Net;
 

@@ -2,7 +2,9 @@
 
 use std::assert_matches;
 
-use crdt_sync::{Ack, Event, Level, LinkKind, Loaded, Outcome, Replica, Storage as _};
+use crdt_sync::sans_io::{LinkKind, Outcome, Replica};
+use crdt_sync::store::{Loaded, Storage as _};
+use crdt_sync::{Ack, Event, Level};
 
 use crate::asking::{acknowledge, answers, ask, id, put, scope};
 use crate::net::{Net, Shop};

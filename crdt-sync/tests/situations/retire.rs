@@ -1,8 +1,11 @@
 //! Replicas that are done, and one that was not.
 
 use super::net::Net;
-use crdt_core::{DotSet, ReplicaId};
-use crdt_sync::{EditError, Event, Stats, Tier};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::Event;
+use crdt_sync::monitoring::{Stats, Tier};
+use crdt_sync::sans_io::EditError;
 
 fn retired(net: &Net, at: usize) -> Vec<ReplicaId> {
     let told = net.events[at].iter().filter_map(|event| match event {

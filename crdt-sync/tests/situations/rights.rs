@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::{
-    AskRights, Call, Config, Event, LinkKind, Loaded, MemoryStorage, Message, Now, Outcome, PeerId, Replica, ScopeId,
-    Steady, Storage as _, Wall,
-};
+use crdt_sync::internal::messages::{AskRights, Message};
+use crdt_sync::sans_io::{Call, LinkKind, Now, Outcome, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::{Loaded, Storage as _};
+use crdt_sync::{Config, Event, MemoryStorage, ScopeId};
 
 use crate::net::{Net, Shop};
 

@@ -1,7 +1,10 @@
 //! Clients that move between servers: what they may rely on, told as the stories that the literature tells.
 
-use crdt_core::{Dot, ReplicaId};
-use crdt_sync::{Event, Guarantees, Outcome, Session, SessionError, Token};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::Dot;
+use crdt_sync::consistency::Guarantees;
+use crdt_sync::sans_io::{Outcome, Session, SessionError};
+use crdt_sync::{Event, Token};
 
 use crate::net::Net;
 

@@ -4,10 +4,12 @@
 use std::sync::Arc;
 
 use super::net::{Net, Shop};
-use crdt_core::{Causal, Delta, Dot, DotSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    Config, Event, FrameError, FrameWriter, LinkKind, MemoryStorage, Message, Own, Payload, PeerId, Record, with_check,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Causal, Delta, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{FrameWriter, Message};
+use crdt_sync::internal::{Payload, Record, with_check};
+use crdt_sync::sans_io::{FrameError, LinkKind, Own, PeerId};
+use crdt_sync::{Config, Event, MemoryStorage};
 
 fn id(number: u128) -> ReplicaId {
     ReplicaId::from_u128(number)
@@ -295,7 +297,7 @@ fn a_record_within_raised_limits_comes_back_from_the_log_on_disk() {
         config.limits.record_dots_max = 100_000;
         config.limits.log_memory_bytes_max = 0;
         config.limits.whole_bytes_max = 0;
-        config.plan = Some(crdt_sync::Plan::Log);
+        config.plan = Some(crdt_sync::internal::messages::Plan::Log);
         config
     });
     net.edit(0, |shop| {
@@ -308,7 +310,7 @@ fn a_record_within_raised_limits_comes_back_from_the_log_on_disk() {
     net.link(0, 1);
     net.pass(1_000);
     net.assert_equal();
-    let by_log = |event: &Event| matches!(event, Event::Repaired { by: crdt_sync::RepairTier::Log, .. });
+    let by_log = |event: &Event| matches!(event, Event::Repaired { by: crdt_sync::monitoring::RepairTier::Log, .. });
     let ended = |event: &&Event| matches!(event, Event::Repaired { .. } | Event::RepairFailed { .. });
     let first = net.events[1].iter().find(ended);
     assert!(first.is_some_and(by_log), "{:?}", net.events);

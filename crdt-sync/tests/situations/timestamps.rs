@@ -1,7 +1,8 @@
 //! A store reserves timestamps ahead. A clean close gives them back, and a crash does not.
 
 use crdt_core::Timestamp;
-use crdt_sync::{Event, Now, Wall};
+use crdt_sync::Event;
+use crdt_sync::sans_io::{Now, Wall};
 
 use crate::chronicle::{Chronicle, seeds};
 use crate::net::Net;

@@ -2,11 +2,14 @@
 
 use std::assert_matches;
 
-use crdt_core::DotSet;
-use crdt_sync::{
-    Event, FrameReader, FrameWriter, Hello, Limits, LinkKind, Message, Plan, RepairId, ScopeId, Storage as _,
-    SummaryOf, Transfer, TransferMessage,
+use crdt_core::clocks::DotSet;
+use crdt_sync::internal::messages::{
+    FrameReader, FrameWriter, Hello, Message, Plan, RepairId, SummaryOf, TransferMessage,
 };
+use crdt_sync::monitoring::Transfer;
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Event, Limits, ScopeId};
 
 use crate::chronicle::{Chronicle, seeds};
 use crate::net::{Net, Shop};
@@ -194,12 +197,14 @@ fn without_transfers_the_last_part_is_as_large_as_the_stage() {
 #[test]
 fn the_frames_are_those_of_the_protocol() {
     let (scope, limits) = (ScopeId::from_bytes([7; 16]), Limits::default());
-    let frame = |kind, flags, body: &[u8]| crdt_sync::with_check([&[1, kind, flags][..], &[7; 16], body].concat());
+    let frame =
+        |kind, flags, body: &[u8]| crdt_sync::internal::with_check([&[1, kind, flags][..], &[7; 16], body].concat());
     let read = |frame: &[u8]| FrameReader::new(LinkKind::Hint, scope, &limits).read::<Shop>(frame);
     let both_ways = |frame: Vec<u8>| {
         let message = read(&frame).unwrap().unwrap();
         assert_eq!(FrameWriter::new(LinkKind::Hint, scope, &limits).write(&message), frame);
-        (0..frame.len() - 4).for_each(|len| assert!(read(&crdt_sync::with_check(frame[..len].to_vec())).is_err()));
+        (0..frame.len() - 4)
+            .for_each(|len| assert!(read(&crdt_sync::internal::with_check(frame[..len].to_vec())).is_err()));
         message
     };
     let mut dots = DotSet::new();
@@ -224,7 +229,7 @@ fn eleven_hundred_values_of_100_kb_go_up_and_come_down() {
     net.delay_ms = 10;
     for client in [1, 2] {
         for ms in [500, 5_000] {
-            net.link_limited(0, client, crdt_sync::Replica::limit_to_writing);
+            net.link_limited(0, client, crdt_sync::sans_io::Replica::limit_to_writing);
             net.pass(ms);
             net.cut(0, client);
         }
@@ -244,7 +249,7 @@ fn a_limit_that_was_set_holds_and_so_does_the_default_for_a_writer_without_a_quo
         });
         (0..720).for_each(|n| net.edit(1, |shop| _ = shop.tags().insert(format!("{n:05}").repeat(20_000))));
         if is_writer {
-            net.link_limited(0, 1, crdt_sync::Replica::limit_to_writing)
+            net.link_limited(0, 1, crdt_sync::sans_io::Replica::limit_to_writing)
         } else {
             net.link(0, 1)
         }

@@ -1,7 +1,8 @@
 //! How many round trips a client waits, from the moment its link is up until it is synced.
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, Event, LinkKind};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::{Config, Event};
 use crdt_test_cases::few_or_full;
 
 use super::net::Net;

@@ -1,7 +1,10 @@
 //! A replica without a store or a peer makes no records. That short path is held to a replica that keeps its log.
 
-use crdt_core::{Causal, Change, DotSet, ReplicaId, Writer};
-use crdt_sync::{Config, Durability, Event, LinkKind, PeerId};
+use crdt_core::changes::Change;
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, ReplicaId, Writer};
+use crdt_sync::sans_io::{LinkKind, PeerId};
+use crdt_sync::{Config, Durability, Event};
 
 use crate::chronicle::{Chronicle, seeds};
 use crate::net::{Net, Shop};
@@ -15,7 +18,7 @@ struct Seen {
     states: Vec<(Vec<u8>, DotSet)>,
 }
 
-fn write(shop: &mut <Shop as crdt_core::DotStore>::Cursor<'_>, letters: usize, random: &mut Chronicle) {
+fn write(shop: &mut <Shop as crdt_core::dot_store::DotStore>::Cursor<'_>, letters: usize, random: &mut Chronicle) {
     let key = format!("key {}", random.below(6));
     match random.below(7) {
         0 => shop.items().entry(key).add(1),

@@ -3,11 +3,14 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
-use crdt_sync::{
-    Ack, Config, Event, Guarantees, Level, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record, Session,
-    Storage as _, Voters,
-};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Causal, Delta, Merge, ReplicaId, Timestamp};
+use crdt_sync::consistency::Guarantees;
+use crdt_sync::internal::messages::{Message, Plan};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{LinkKind, Outcome, Own, PeerId, Session};
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Ack, Config, Event, Level, Voters};
 
 use crate::asking::{answers, id, put};
 use crate::net::{Net, Shop};

@@ -2,11 +2,13 @@
 //! that can't talk at all.
 
 use super::net::{Net, Shop};
-use crdt_core::{Counter, DotStore, OrMap, OrSet, ReplicaId};
-use crdt_sync::{
-    Config, Event, FrameReader, FrameWriter, LinkKind, MemoryStorage, Message, Mode, Now, Open, PeerId, RefuseReason,
-    Replica, ScopeId, Steady, Storage, Wall,
-};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Counter, OrMap, OrSet, ReplicaId};
+use crdt_sync::access::RefuseReason;
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message, Open};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Storage;
+use crdt_sync::{Config, Event, MemoryStorage, Mode, ScopeId};
 
 crdt_core::fields! {
     /// A `Shop` before it got its other fields.
@@ -236,7 +238,9 @@ fn links_between_those_that_cannot_talk_are_refused_with_the_reason_and_nothing_
     for (reason, adapt) in incompatible {
         let mut net = Net::with(2, |_, config| match reason {
             RefuseReason::Forbidden => Config {
-                authorise: Some(crdt_sync::Authorise::new(|asked| asked.open.replica < ReplicaId::from_u128(50))),
+                authorise: Some(crdt_sync::access::Authorise::new(|asked| {
+                    asked.open.replica < ReplicaId::from_u128(50)
+                })),
                 ..config
             },
             _ => config,

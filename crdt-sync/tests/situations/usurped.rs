@@ -1,7 +1,9 @@
 //! Somebody else writes under the id of a replica that has lost its link and goes on editing.
 
 use crdt_core::{Causal, Merge, ReplicaId, Writer};
-use crdt_sync::{Config, Durability, Event, Replica, Storage as _};
+use crdt_sync::sans_io::Replica;
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, Durability, Event};
 
 use crate::asking::put;
 use crate::net::{Net, Shop};
@@ -109,7 +111,7 @@ fn edits_that_a_copy_of_the_open_store_has_sent_do_not_move() {
     net.cut(OWNER, SERVER);
     put(&mut net, OWNER, "a");
     net.pass(100);
-    let copy = crdt_sync::Loaded { marker: None, log: Vec::new(), ..net.replicas[OWNER].1.load().unwrap() };
+    let copy = crdt_sync::store::Loaded { marker: None, log: Vec::new(), ..net.replicas[OWNER].1.load().unwrap() };
     let config = net.replicas[OTHER].0.config().clone();
     net.replicas[OTHER].0 = Replica::open(copy, config, ReplicaId::from_u128(50), [9; 32], net.now()).unwrap();
     for at in [OTHER, OWNER] {

@@ -5,8 +5,13 @@ mod scene;
 
 use std::time::Duration;
 
-use crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge as _, Writer};
-use crdt_sync::{Answer, Ask, EditError, Fault, Level, Message, Open, SealError, SlotMessage, Verdict};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Causal, Delta, Document, Merge as _, Writer};
+use crdt_sync::Level;
+use crdt_sync::consistency::SealError;
+use crdt_sync::internal::messages::{Answer, Ask, Message, Open, SlotMessage, Verdict};
+use crdt_sync::internal::sim::Fault;
+use crdt_sync::sans_io::EditError;
 
 use self::scene::{Scene, id, set};
 use crate::net::Net;

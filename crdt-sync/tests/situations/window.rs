@@ -1,7 +1,8 @@
 //! A replica whose own edits may run ahead of the others by so many and no further.
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, EditError, Event, Voters};
+use crdt_sync::sans_io::EditError;
+use crdt_sync::{Config, Event, Voters};
 
 use crate::net::Net;
 

@@ -7,10 +7,13 @@ use crate::instructions;
 use std::borrow::Cow;
 use std::time::Duration;
 
-use crdt_core::{Causal, DotSet, ReplicaId, Writer};
-use crdt_sync::{
-    Config, Durability, Event, FrameError, FrameReader, FrameWriter, LinkKind, Message, Open, Tier, with_check,
-};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, ReplicaId, Writer};
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message, Open};
+use crdt_sync::internal::with_check;
+use crdt_sync::monitoring::Tier;
+use crdt_sync::sans_io::{FrameError, LinkKind};
+use crdt_sync::{Config, Durability, Event};
 
 use super::net::{Net, Shop};
 
@@ -107,8 +110,8 @@ fn first_edits_and_later_repairs_send_and_store_few_bytes() {
 fn a_peer_of_an_older_release_is_sent_no_parts() {
     let mut net = crowded(true);
     let mut older = net.stranger(0, 77);
-    let hello = crdt_sync::Hello {
-        repair: crdt_sync::RepairId(5),
+    let hello = crdt_sync::internal::messages::Hello {
+        repair: crdt_sync::internal::messages::RepairId(5),
         received_hash: 1,
         state_hash: 1,
         summary: None,
@@ -152,7 +155,7 @@ fn unfinished_parts_share_a_budget_and_a_reader_gets_little_of_it() {
     let (now, server) = (net.now(), &mut net.replicas[0].0);
     let (config, part) = (server.config().clone(), with_check([&[1, 36, 0, 1][..], &[3; 500]].concat()));
     let taken = [0, 1, 2].map(|n| {
-        let link = crdt_sync::PeerId(n);
+        let link = crdt_sync::sans_io::PeerId(n);
         server.peer_up(link, LinkKind::Stream, now);
         if n == 0 {
             server.limit_to_reading(link, now);
@@ -170,8 +173,8 @@ fn unfinished_parts_share_a_budget_and_a_reader_gets_little_of_it() {
 fn a_hello_that_is_repeated_does_not_bring_a_summary_each_time() {
     let mut net = Net::new(1);
     let mut stranger = net.stranger(0, 77);
-    let hello = crdt_sync::Hello {
-        repair: crdt_sync::RepairId(5),
+    let hello = crdt_sync::internal::messages::Hello {
+        repair: crdt_sync::internal::messages::RepairId(5),
         received_hash: 1,
         state_hash: 1,
         summary: None,

@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, Scope};
 use std::time::Duration;
 
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::cluster::Cluster;
 use crate::history::Call;

@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crdt_sync::RedbStorage;
 use crdt_sync::drive::Node;
-use crdt_sync::sim::Chance;
-use crdt_sync::{Fault, RedbStorage};
+use crdt_sync::internal::sim::{Chance, Fault};
 use tempfile::TempDir;
 
 use crate::PATIENCE;

@@ -4,8 +4,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crdt_sync::Fault;
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::{Chance, Fault};
 
 use crate::cluster::Cluster;
 use crate::judge::{self, Check, Violation};

@@ -44,7 +44,7 @@ mod words;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::{Duration, Instant};
 
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::tally::Tally;
 

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use crdt_sync::RedbStorage;
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::cluster::Cluster;
 use crate::judge::{Check, Violation};

@@ -5,7 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crdt_sync::drive::Node;
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::PATIENCE;
 use crate::cluster::Cluster;

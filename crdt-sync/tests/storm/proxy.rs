@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 /// What happens to the bytes that one server sends to another one.
 #[derive(Clone, Copy, Default)]

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::thread;
 
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::cluster::Cluster;
 use crate::judge::{self, Check, Violation};

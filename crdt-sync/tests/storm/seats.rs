@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::BoundedCounter;
+use crdt_core::types::counter::BoundedCounter;
 use crdt_sync::drive::Node;
 use crdt_sync::{Ack, Level};
 

@@ -7,7 +7,8 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
 
-use crdt_sync::drive::{Lease, Node, Session, Subscription, blocking, skew_wall_clock};
+use crdt_sync::drive::{Lease, Node, Session, Subscription, blocking};
+use crdt_sync::internal::sim::skew_wall_clock;
 use crdt_sync::{Ack, Config, Event, Level, RedbStorage, ScopeId, Voters};
 
 use crate::controls::fault_named;

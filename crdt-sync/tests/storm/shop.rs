@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, Counter, DotStore, GMap, MvRegister, OrMap, OrSet, Red};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
+use crdt_core::{Counter, MvRegister, OrMap, OrSet};
 use crdt_sync::drive::across::Transactions;
 use crdt_sync::drive::{CommitError, Leases, Node, NodeError};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crdt_sync::Voters;
 use crdt_sync::drive::Node;
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use crate::history::Call;
 use crate::judge::{Check, Violation};

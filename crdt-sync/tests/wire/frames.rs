@@ -4,10 +4,12 @@
 use std::sync::Arc;
 
 use crate::samples::{self, MS, Page, SCOPE, dots, messages};
-use crdt_core::{Causal, DotStore, OrSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    FrameReader, FrameWriter, Hello, Limits, LinkKind, Message, Own, Payload, Plan, Record, RepairId, SummaryOf,
-};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::Limits;
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Hello, Message, Plan, RepairId, SummaryOf};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{LinkKind, Own};
 
 const LINKS: [LinkKind; 3] = [LinkKind::Stream, LinkKind::Datagram, LinkKind::Hint];
 
@@ -161,7 +163,7 @@ fn frames_are_as_short_as_promised() {
 #[test]
 fn an_announcement_has_one_spelling() {
     let [a, b, group] = [1, 2, 3].map(ReplicaId::from_u128);
-    let said = crdt_sync::Announcement::new(crdt_sync::Voters::new([a, b]).unwrap(), group, true);
+    let said = crdt_sync::internal::messages::Announcement::new(crdt_sync::Voters::new([a, b]).unwrap(), group, true);
     let cases: [(Message<Page>, u8, &[u8]); 3] = [
         (Message::AskVoters, 48, &[]),
         (Message::Voters(None), 49, &[0]),
@@ -173,7 +175,7 @@ fn an_announcement_has_one_spelling() {
         let head = frame[..frame.len() - 4].strip_suffix(body).unwrap();
         assert_eq!((frame[1], reader.read::<Page>(&frame)), (kind, Ok(Some(message))));
         for bad in [&[2, 1, 0, 2, 1][..], &[3, 0, 0, 1, 2, 1], &[2, 0, 1, 2, 2], &[2, 0, 1, 2]] {
-            assert!(reader.read::<Page>(&crdt_sync::with_check([head, bad].concat())).is_err());
+            assert!(reader.read::<Page>(&crdt_sync::internal::with_check([head, bad].concat())).is_err());
         }
     }
 }

@@ -12,7 +12,10 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use crate::samples::{self, Page, SCOPE, messages};
-use crdt_sync::{FrameReader, FrameWriter, Limits, LinkKind, Message, Record, with_check};
+use crdt_sync::Limits;
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message};
+use crdt_sync::internal::{Record, with_check};
+use crdt_sync::sans_io::LinkKind;
 
 const LINKS: [(&str, LinkKind); 3] =
     [("stream", LinkKind::Stream), ("datagram", LinkKind::Datagram), ("hint", LinkKind::Hint)];
@@ -250,9 +253,13 @@ fn what_frames_say_is_committed_as_json() {
 #[cfg(not(target_family = "wasm"))]
 mod another_language {
     use super::*;
+    use crdt_core::dot_store::DotStore;
+    use crdt_core::types::counter::BoundedCounter;
+    use crdt_core::types::flag::DwFlag;
+    use crdt_core::types::map::LwwMap;
+    use crdt_core::types::set::RwSet;
     use crdt_core::{
-        BoundedCounter, Causal, Counter, Document, DotStore, DwFlag, EwFlag, GCounter, GSet, LwwMap, LwwRegister,
-        MvRegister, OrSet, PnCounter, RwSet, Value,
+        Causal, Counter, Document, EwFlag, GCounter, GSet, LwwRegister, MvRegister, OrSet, PnCounter, Value,
     };
     use std::process::Command;
 
@@ -306,9 +313,9 @@ mod another_language {
             ("lww-map", dots::<LwwMap<Value, Value>>),
             ("text", dots::<crdt_core::Text>),
             ("text-that-was-restored", dots::<crdt_core::Text>),
-            ("list", dots::<crdt_core::DocumentList>),
-            ("list-with-kept-items", dots::<crdt_core::DocumentList>),
-            ("tree", dots::<crdt_core::DocumentTree>),
+            ("list", dots::<crdt_core::types::record::DocumentList>),
+            ("list-with-kept-items", dots::<crdt_core::types::record::DocumentList>),
+            ("tree", dots::<crdt_core::types::tree::DocumentTree>),
             ("document-with-rich-texts", dots::<Document>),
             ("record", dots::<Document>),
             ("document", dots::<Document>),

@@ -4,11 +4,15 @@ use std::assert_matches;
 use std::sync::Arc;
 
 use crate::samples::{self, A, B, C, MS, Page, SCOPE, dots, varint};
-use crdt_core::{Causal, Counter, DecodeErrorKind, Delta, Dot, DotSet, OrMap, OrSet, ReplicaId, Writer};
-use crdt_sync::{
-    Answer, Ask, Cell, Extension, FrameError, FrameReader, FrameWriter, Limits, LinkKind, Message, Open, Own, Payload,
-    Record, RepairId, Verdict, with_check,
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::DecodeErrorKind;
+use crdt_core::{Causal, Counter, Delta, OrMap, OrSet, ReplicaId, Writer};
+use crdt_sync::Limits;
+use crdt_sync::internal::messages::{
+    Answer, Ask, Cell, Extension, FrameReader, FrameWriter, Message, Open, RepairId, Verdict,
 };
+use crdt_sync::internal::{Payload, Record, with_check};
+use crdt_sync::sans_io::{FrameError, LinkKind, Own};
 
 type Set = OrSet<u64>;
 

@@ -2,10 +2,13 @@
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
-use crdt_core::{Causal, Delta, DotSet, DotStore, OrSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::Message::Entries;
-use crdt_sync::repair::{RepairAction, Repairs};
-use crdt_sync::{AskRights, Message, Own, Payload, Record, RepairId, Replica, Unsent};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Delta, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::Message::Entries;
+use crdt_sync::internal::messages::{AskRights, Message, RepairAction, RepairId, Repairs};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{Own, Replica, Unsent};
 
 #[test]
 fn the_store_of_a_record_or_message_is_inferred_from_its_delta() {

@@ -8,15 +8,19 @@ pub(crate) use varint::varint;
 
 use std::sync::Arc;
 
-use crdt_core::{
-    BoundedCounter, Causal, Counter, Dot, DotSet, DotStore, GMap, LwwRegister, OrMap, OrSet, ReplicaId, Timestamp,
-    Writer,
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
+use crdt_core::{Causal, Counter, LwwRegister, OrMap, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::access::{RefuseReason, Role};
+use crdt_sync::internal::messages::{
+    Answer, Ask, AskRights, Ballot, CancelReason, Cell, Extension, Fate, Finish, Hello, Message, Open, Plan, Promise,
+    Refuse, RepairId, Reply, SlotMessage, SummaryOf, Verdict,
 };
-use crdt_sync::{
-    Answer, Ask, AskRights, Ballot, CancelReason, Cell, Config, Extension, Fate, Finish, Hello, Message, Mode, Open,
-    Own, Payload, Plan, Promise, Record, Refuse, RefuseReason, RepairId, Reply, Role, ScopeId, SlotMessage, SummaryOf,
-    Verdict,
-};
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::Own;
+use crdt_sync::{Config, Mode, ScopeId};
 
 crdt_core::fields! {
     /// A page that several people write on.
@@ -298,7 +302,10 @@ pub fn messages() -> Vec<(&'static str, Message<Page>)> {
     .into_iter()
     .chain(slots())
     .chain([("ask-for-rights", rights())])
-    .chain([("heard", Message::Heard(crdt_sync::Opening { replica: B, nonce: 0x0102_0304_0506_0708, last: 300 }))])
+    .chain([(
+        "heard",
+        Message::Heard(crdt_sync::sans_io::Opening { replica: B, nonce: 0x0102_0304_0506_0708, last: 300 }),
+    )])
     .collect()
 }
 

@@ -6,8 +6,8 @@
 //! A *turn* is the position of an edit in its batch. A fill that is never expanded reaches JavaScript as a
 //! *description*, which holds its encoded data.
 
-use crdt_sync::crdt_core::Step;
-use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
+use crdt_sync::crdt_core::changes::Step;
+use crdt_sync::crdt_core::internal::small::{BTreeMap, BTreeSet, hash_of};
 
 use super::{Altered, Batch, Mark, Removes, Turn, forget_indexes};
 use crate::fill::Fill;

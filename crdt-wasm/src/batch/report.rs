@@ -9,8 +9,8 @@
 //!
 //! In each [`Section`], the changes of a fill belong before the change at that position.
 
-use crdt_sync::crdt_core::Change;
-use crdt_sync::crdt_core::small::Sort as _;
+use crdt_sync::crdt_core::changes::Change;
+use crdt_sync::crdt_core::internal::small::Sort as _;
 
 use super::Turn;
 use crate::change;

@@ -2,7 +2,7 @@
 //!
 //! Most edits only append to the report. Where one alters what is there, the batch keeps the old part.
 
-use crdt_sync::crdt_core::Observed;
+use crdt_sync::crdt_core::changes::Observed;
 
 use super::{Batch, Turn, hash_of_place};
 use crate::change::class_of_change;

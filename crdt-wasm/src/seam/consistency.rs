@@ -3,7 +3,7 @@
 //! A function that has to ask other replicas answers the number of a call. `poll` reports its outcome later. `within`
 //! is the call's timeout in milliseconds.
 
-use crdt_sync::Call;
+use crdt_sync::sans_io::Call;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with, with_draft};

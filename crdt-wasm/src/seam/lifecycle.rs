@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 
-use crdt_sync::Ticket;
+use crdt_sync::sans_io::Ticket;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{DOCS, at, with};

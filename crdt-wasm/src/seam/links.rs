@@ -1,7 +1,7 @@
 //! The exported functions for links to peers. JavaScript owns the sockets: it passes in the frames that arrive, and
 //! polls for those to send.
 
-use crdt_sync::LinkKind;
+use crdt_sync::sans_io::LinkKind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with, with_draft};

@@ -1,6 +1,6 @@
 //! The exported functions that make [handles](crate::handle) for the places of a document, and read those places.
 
-use crdt_sync::crdt_core::Kind;
+use crdt_sync::crdt_core::codec::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{with_draft, with_overwrites};

@@ -1,7 +1,12 @@
 //! Clients that move between a page and a native replica.
 
-use crdt_core::{Causal, Document, DotSet, ReplicaId, decode};
-use crdt_sync::{Config, Durability, Guarantees, Loaded, Now, Replica, ScopeId, Session, Steady, Token, Wall};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::decode;
+use crdt_core::{Causal, Document, ReplicaId};
+use crdt_sync::consistency::Guarantees;
+use crdt_sync::sans_io::{Now, Replica, Session, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Durability, ScopeId, Token};
 
 use crate::page::{MEMORY, Page, answer, ok, value};
 

@@ -1,10 +1,14 @@
 //! Documents by number: fields, edits, reads, links, bytes and rows.
 
+use crdt_core::codec::decode;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
 use crdt_core::{
-    BoundedCounter, Causal, Counter, Delta, Document, EwFlag, GMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
-    PnCounter, ReplicaId, Value, decode,
+    Causal, Counter, Delta, Document, EwFlag, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Value,
 };
-use crdt_sync::{Config, Durability, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Durability, ScopeId};
 
 use crate::page::{DELTAS, MEMORY, Page, Pair, answer, fold, fold_onto, ok, pack, value};
 
@@ -335,7 +339,7 @@ fn a_row_with_any_flipped_bit_is_refused() {
 fn a_row_whose_check_fits_is_never_called_damaged() {
     let newer: [&[u8]; 4] = [&[9, 1, 2, 3], &[2, 9], &[2, 1, 0xFF], &[2, 3, 0xCF]];
     for (key, value) in b"rdsmx".iter().flat_map(|key| newer.map(|value| (*key, value))) {
-        let rows = pack(&[(vec![key], crdt_sync::with_check(value.to_vec()))].into());
+        let rows = pack(&[(vec![key], crdt_sync::internal::with_check(value.to_vec()))].into());
         let load = ok(crdt_wasm::load_begin(3.0));
         assert_eq!(crdt_wasm::load(load, &rows), UNSUPPORTED_FORMAT, "{key} {value:?}");
         ok(crdt_wasm::load_drop(load));

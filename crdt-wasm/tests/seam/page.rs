@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crdt_core::{Canonical, Value};
+use crdt_core::Value;
+use crdt_core::codec::Canonical;
 
 /// One document as a page holds it.
 pub(crate) struct Page {

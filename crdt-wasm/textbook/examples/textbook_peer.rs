@@ -6,8 +6,8 @@
 use std::error::Error;
 use std::io::{self, Write as _};
 
-use crdt_core::Float;
 use crdt_core::textbook::*;
+use crdt_core::values::Float;
 
 const ME: ReplicaId = ReplicaId::from_u128(1);
 

@@ -1,6 +1,8 @@
 //! The vector clock.
 
-use crdt_core::{COUNTER_MAX, Canonical, Causality, EditError, Value, VersionVector};
+use crdt_core::codec::Canonical;
+use crdt_core::internal::COUNTER_MAX;
+use crdt_core::{Causality, EditError, Value, VersionVector};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::error::CrdtError;

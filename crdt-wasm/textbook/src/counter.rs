@@ -1,6 +1,6 @@
 //! The two counters.
 
-use crdt_core::Canonical;
+use crdt_core::codec::Canonical;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::error::CrdtError;

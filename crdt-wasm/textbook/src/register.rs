@@ -1,6 +1,7 @@
 //! The two registers.
 
-use crdt_core::{Canonical, Causal, Edit, EditError, HybridClock, Timestamp, Value};
+use crdt_core::codec::Canonical;
+use crdt_core::{Causal, Edit, EditError, HybridClock, Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::error::CrdtError;

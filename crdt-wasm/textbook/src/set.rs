@@ -1,6 +1,7 @@
 //! The observed-remove set.
 
-use crdt_core::{Canonical, Causal, Edit, EditError, Value};
+use crdt_core::codec::Canonical;
+use crdt_core::{Causal, Edit, EditError, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::error::CrdtError;

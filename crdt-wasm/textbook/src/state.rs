@@ -1,8 +1,9 @@
 //! What all classes share: a state that is made, encoded and merged.
 
-use crdt_core::codec::DecodeLimits;
+use crdt_core::codec::{DecodeErrorKind, DecodeLimits};
+use crdt_core::dot_store::DotStore;
 use crdt_core::textbook::*;
-use crdt_core::{DecodeError, DecodeErrorKind, DotStore, Value};
+use crdt_core::{DecodeError, Value};
 
 use crate::error::CrdtError;
 
@@ -124,7 +125,7 @@ macro_rules! class {
 
             /// Encodes the state.
             pub fn encode(&self) -> Vec<u8> {
-                crdt_core::Canonical::encode(&self.state)
+                crdt_core::codec::Canonical::encode(&self.state)
             }
 
             /// Merges another replica. Returns whether it held anything new.

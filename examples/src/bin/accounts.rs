@@ -18,7 +18,10 @@ mod abroad;
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, Counter, GMap, Red};
+use crdt_core::Counter;
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
 use crdt_examples::trio::Trio;
 use crdt_sync::Level;
 use crdt_sync::drive::across::Transactions;

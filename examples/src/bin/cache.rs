@@ -7,11 +7,14 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::{LwwMap, Step, Value};
+use crdt_core::Value;
+use crdt_core::changes::Step;
+use crdt_core::types::map::LwwMap;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 use crdt_sync::drive::policy::{Policies, Policy, on};
 use crdt_sync::drive::{Node, ReadError};
-use crdt_sync::{FeedCursor, FeedError, Level, Token};
+use crdt_sync::feed::{FeedCursor, FeedError};
+use crdt_sync::{Level, Token};
 
 /// A page shows all values whose keys begin with its name and a slash.
 type Site = LwwMap<String, String>;

@@ -15,7 +15,9 @@
 use std::error::Error;
 
 use crdt_core::{Custom, OrSet, ReplicaId};
-use crdt_sync::{Config, LinkKind, Loaded, Mode, Now, PeerId, Replica, ScopeId, Steady, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Mode, ScopeId};
 use serde::{Deserialize, Serialize};
 
 /// A line of the chat. Whoever answers names what they answer, so that a screen can check it; the order of lines does

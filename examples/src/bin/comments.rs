@@ -7,7 +7,7 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::LwwMap;
+use crdt_core::types::map::LwwMap;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 use crdt_sync::drive::{Node, WriteError};
 use crdt_sync::{Level, Token};

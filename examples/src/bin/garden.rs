@@ -13,7 +13,9 @@ use std::fmt;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
-use crdt_core::{Change, Counter, Custom, Element, MvRegister, Observed, OrMap, Step};
+use crdt_core::changes::{Change, Observed, Step};
+use crdt_core::values::Element;
+use crdt_core::{Counter, Custom, MvRegister, OrMap};
 use crdt_sync::drive::{Node, NodeError, Subscription, blocking};
 use crdt_sync::{Config, Event, MemoryStorage, ScopeId};
 use serde::{Deserialize, Serialize};

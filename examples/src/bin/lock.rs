@@ -10,7 +10,7 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::Red;
+use crdt_core::types::Red;
 use crdt_examples::trio::Trio;
 use crdt_sync::drive::{Lease, LeaseError, Leases, Node};
 

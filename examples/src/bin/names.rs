@@ -10,7 +10,8 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::{Counter, MvRegister, OrMap, Red};
+use crdt_core::types::Red;
+use crdt_core::{Counter, MvRegister, OrMap};
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 use crdt_sync::Level;
 use crdt_sync::drive::{CommitError, Node};

@@ -10,7 +10,7 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::BoundedCounter;
+use crdt_core::types::counter::BoundedCounter;
 use crdt_examples::trio::Trio;
 use crdt_sync::drive::{Node, RightsError};
 

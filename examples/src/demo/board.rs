@@ -17,7 +17,7 @@ crdt_core::fields! {
 }
 
 /// One edit: a line in `done`, and something that others may be changing at the same moment.
-pub fn edit(board: &mut <Board as crdt_core::DotStore>::Cursor<'_>, who: &str, number: u64, line: &str) {
+pub fn edit(board: &mut <Board as crdt_core::dot_store::DotStore>::Cursor<'_>, who: &str, number: u64, line: &str) {
     board.done().insert(line);
     match number % 4 {
         0 => board.notes().entry("to do").write(format!("{who} will do number {number}").as_str()),

@@ -9,7 +9,8 @@ use std::time::Duration;
 use crdt_core::{OrSet, ReplicaId};
 use crdt_sync::drive::blocking::{self, Service};
 use crdt_sync::drive::{Node, NodeError};
-use crdt_sync::{Ack, Config, Level, RedbStorage, ScopeId, Tier, Voters};
+use crdt_sync::monitoring::Tier;
+use crdt_sync::{Ack, Config, Level, RedbStorage, ScopeId, Voters};
 
 use super::Outcome;
 

@@ -9,7 +9,8 @@ use std::time::Instant;
 use crdt_core::Causal;
 use crdt_sync::drive::Node;
 use crdt_sync::drive::tcp::{self, Security};
-use crdt_sync::{Config, RedbStorage, ScopeId, Tier};
+use crdt_sync::monitoring::Tier;
+use crdt_sync::{Config, RedbStorage, ScopeId};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 

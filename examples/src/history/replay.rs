@@ -6,7 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crdt_core::{Causal, Change, Element, Merge, MvRegister, Observed, OrMap, ReplicaId, Step, Value, Writer};
+use crdt_core::changes::{Change, Observed, Step};
+use crdt_core::values::Element;
+use crdt_core::{Causal, Merge, MvRegister, OrMap, ReplicaId, Value, Writer};
 
 use super::git::{BlobId, CommitId, GitError, PathChange, Repository, Tree};
 use super::graph::Plan;

@@ -2,11 +2,19 @@
 
 use std::path::Path;
 
+use crdt_core::codec::Kind;
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::record::{DocumentGrowMap, DocumentItem, DocumentList, DocumentMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, DotStore, DwFlag,
-    EwFlag, GCounter, GSet, Kind, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, RwSet, Text, Value,
+    Counter, Document, EwFlag, GCounter, GSet, LwwRegister, MvRegister, Node, OrSet, PnCounter, Text, Value,
 };
-use crdt_sync::{Loaded, OpenError, RedbStorage, StorageError, StorageFault};
+use crdt_sync::RedbStorage;
+use crdt_sync::sans_io::OpenError;
+use crdt_sync::store::{Loaded, StorageError, StorageFault};
 use serde_json::{Map, Value as Json, json};
 
 /// Passes to a macro each type that a store can hold, with how to make a [`Node`] of it.
@@ -25,7 +33,7 @@ macro_rules! each_kind {
             RwSet<Value> => Node::RwSet;
             Text => Node::Text;
             DocumentList => |store| Node::List(Box::new(store));
-            crdt_core::DocumentTree => |store| Node::Tree(Box::new(store));
+            crdt_core::types::tree::DocumentTree => |store| Node::Tree(Box::new(store));
             EwFlag => Node::EwFlag;
             DwFlag => Node::DwFlag;
             GCounter => Node::GCounter;

@@ -1,6 +1,7 @@
 //! The data of the stall.
 
-use crdt_core::{BoundedCounter, GCounter, PnCounter};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{GCounter, PnCounter};
 
 crdt_core::fields! {
     /// The stall.

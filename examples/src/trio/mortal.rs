@@ -2,8 +2,9 @@
 
 use std::sync::Weak;
 
-use crdt_core::DotSet;
-use crdt_sync::{Batch, Loaded, LogRecord, RedbStorage, Snapshot, Storage, StorageError, StorageFault};
+use crdt_core::clocks::DotSet;
+use crdt_sync::RedbStorage;
+use crdt_sync::store::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFault};
 
 /// Once `life` is gone, nothing reaches the disk: neither the edits in memory nor the note of a clean close.
 pub(super) struct Mortal {

@@ -3,10 +3,19 @@
 
 use crate::history::{World, assert_valid};
 use crate::sample::{Record, Sample};
+use crdt_core::archive::Archive;
+use crdt_core::clocks::{DotSet, Summary};
+use crdt_core::codec::Canonical;
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
+use crdt_core::types::{Anchor, Side};
+use crdt_core::values::Fields;
 use crdt_core::{
-    Anchor, Archive, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EditError,
-    EwFlag, Fields, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
-    ReplicaId, RwSet, Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap, Writer,
+    Causal, Counter, Delta, Document, EditError, EwFlag, GCounter, GSet, List, LwwRegister, Merge, MvRegister, OrMap,
+    OrSet, PnCounter, ReplicaId, Text, Timestamp, Value, VersionVector, WholeList, WholeMap, Writer,
 };
 use std::fmt::Debug;
 
@@ -168,7 +177,7 @@ fn check_archive(bytes: &[u8]) -> bool {
     let Ok(mut archive) = Archive::<Document>::decode(&sealed) else { return false };
     archive.versions().for_each(|version| assert_valid(&archive.view(version.id).expect("it is listed")));
     let state = lawful_document();
-    if let Ok(id) = archive.save(&state, Some("now"), 1, crdt_core::Retention::default()) {
+    if let Ok(id) = archive.save(&state, Some("now"), 1, crdt_core::archive::Retention::default()) {
         archive.erase(&state, &[]);
         let again = Archive::<Document>::decode(&archive.encode()).expect("own bytes");
         let shown = state.without_hidden(&<Document as DotStore>::plain_shape());
@@ -180,7 +189,7 @@ fn check_archive(bytes: &[u8]) -> bool {
 fn archives() -> Vec<Vec<u8>> {
     let mut archive = Archive::<Record>::new();
     let save = |(state, name)| {
-        archive.save(state, name, 1, crdt_core::Retention::default()).expect("there is room");
+        archive.save(state, name, 1, crdt_core::archive::Retention::default()).expect("there is room");
         archive.encode().split_last_chunk::<8>().expect("it has a checksum").0.to_vec()
     };
     world::<Record>().states().zip([Some("named"), None]).map(save).collect()

@@ -2,7 +2,10 @@
 //! written again in the same bytes by a writer with the same dictionary.
 
 use crdt_core::{Counter, LwwRegister, OrMap, OrSet};
-use crdt_sync::{FrameError, FrameReader, FrameWriter, Limits, LinkKind, Message, Record, ScopeId, with_check};
+use crdt_sync::internal::messages::{FrameReader, FrameWriter, Message};
+use crdt_sync::internal::{Record, with_check};
+use crdt_sync::sans_io::{FrameError, LinkKind};
+use crdt_sync::{Limits, ScopeId};
 use std::sync::OnceLock;
 
 crdt_core::fields! {

@@ -3,9 +3,9 @@
 //! order must end in the same bytes.
 
 use crate::sample::{Record, Sample};
-use crdt_core::{
-    Archive, Causal, Delta, DotStore, EditError, List, Merge, ReplicaId, Retention, Text, WholeList, WholeMap, Writer,
-};
+use crdt_core::archive::{Archive, Retention};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Delta, EditError, List, Merge, ReplicaId, Text, WholeList, WholeMap, Writer};
 use std::fmt::Debug;
 
 const REPLICAS: usize = 3;

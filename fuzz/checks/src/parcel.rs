@@ -2,7 +2,9 @@
 //! changes nothing, or is taken in and leaves a replica that works.
 
 use crdt_core::{OrSet, ReplicaId};
-use crdt_sync::{Config, Limits, Loaded, Now, Replica, ScopeId};
+use crdt_sync::sans_io::{Now, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Limits, ScopeId};
 use xxhash_rust::xxh3::xxh3_128;
 
 type Set = OrSet<u64>;

@@ -13,12 +13,16 @@
 mod order;
 
 use crate::frames::bare;
-use crdt_core::{Causal, Dot, DotSet, OrSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    CancelReason, Cell, Config, Finish, FrameError, FrameWriter, Hello, LinkKind, Loaded, MemoryStorage, Message, Now,
-    Open, Own, Payload, PeerId, Plan, Record, Refuse, RefuseReason, RepairId, Replica, ScopeId, Steady, Storage,
-    SummaryOf, Voters, Wall, with_check,
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Causal, OrSet, ReplicaId, Timestamp, Writer};
+use crdt_sync::access::RefuseReason;
+use crdt_sync::internal::messages::{
+    CancelReason, Cell, Finish, FrameWriter, Hello, Message, Open, Plan, Refuse, RepairId, SummaryOf,
 };
+use crdt_sync::internal::{Payload, Record, with_check};
+use crdt_sync::sans_io::{FrameError, LinkKind, Now, Own, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::{Loaded, Storage};
+use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;

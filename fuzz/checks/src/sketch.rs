@@ -5,9 +5,10 @@
 //! Random bytes hardly ever are the difference of two sketches, so the script makes
 //! sets: runs of dots that both hold, and dots that one of them lost.
 
-use crdt_core::{Dot, DotSet, ReplicaId};
-use crdt_sync::Cell;
-use crdt_sync::sketch::{Alphabet, LiveSketch, SketchKey, cells_of, peel, subtract, window};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_sync::internal::messages::Cell;
+use crdt_sync::internal::messages::sketch::{Alphabet, LiveSketch, SketchKey, cells_of, peel, subtract, window};
 
 /// More operations take longer and find nothing that these do not.
 const STEPS_MAX: usize = 200;

@@ -4,9 +4,12 @@ mod meter;
 
 use std::hint::black_box;
 
+use crdt_core::clocks::Dot;
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::tree::Parent;
 use crdt_core::{
-    Causal, Counter, Delta, Dot, DotStore, GCounter, GSet, HybridClock, LwwRegister, Merge, MvRegister, OrMap, OrSet,
-    Parent, PnCounter, ReplicaId, Text, Timestamp, Tree, VersionVector, Writer,
+    Causal, Counter, Delta, GCounter, GSet, HybridClock, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Text, Timestamp, Tree, VersionVector, Writer,
 };
 use meter::{each, once};
 

@@ -1,5 +1,5 @@
 // says: `f64` is not a type that sets, registers and keys may hold
-// says: for a float, use `crdt_core::Float`
+// says: for a float, use `crdt_core::values::Float`
 use crdt_core::{Causal, OrSet};
 
 fn main() {

@@ -1,6 +1,6 @@
 // says: `Offsets` is not a store
 // says: a type with its own `Merge` and serde's traits lives in `Merged<Offsets>`
-// says: for a type with its own `Merge`, use `crdt_core::Merged<Offsets>` instead of a register
+// says: for a type with its own `Merge`, use `crdt_core::types::register::Merged<Offsets>` instead of a register
 // says: a type of your own, as in a `Merged`, needs `impl Merge`
 use crdt_core::textbook::*;
 

@@ -3,7 +3,9 @@
 use crate::trace::{Patch, is_letter};
 use crate::workload::{Random, wall_ms};
 use crdt_core::{ReplicaId, Text};
-use crdt_sync::{Config, Durability, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Config, Durability, ScopeId};
 
 const LINK: PeerId = PeerId(1);
 

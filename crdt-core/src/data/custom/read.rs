@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 use serde::de::{self, DeserializeSeed, Deserializer, Error, Visitor};
 use serde::forward_to_deserialize_any;
 
+use crate::Value;
 use crate::data::convert_error::ConvertError;
 use crate::data::custom::{ITEM_ID, OFFERED_ID};
 use crate::value::convert::integer;
-use crate::value::unwrap_some;
-use crate::{Fields, Value};
+use crate::value::{Fields, unwrap_some};
 
 /// Reads one value.
 pub(crate) struct Read(pub(crate) Value);

@@ -14,9 +14,10 @@ use alloc::vec::Vec;
 use super::Custom;
 use super::read::Read;
 use super::spell::Spell;
+use crate::Value;
 use crate::codec::DEPTH_MAX;
 use crate::data::convert_error::{ConvertError, Expected};
-use crate::{Element as _, Fields, Value};
+use crate::value::{Element as _, Fields};
 
 /// A search reads at most so many bytes in all, as the value may come from anyone.
 const SEARCH_BYTES_MAX: usize = 16 << 20;

@@ -8,11 +8,11 @@ use core::fmt;
 
 use serde::ser::{self, Serialize};
 
+use crate::Value;
 use crate::data::convert_error::ConvertError;
 use crate::data::custom::ITEM_ID;
 use crate::value::number::Digits;
-use crate::value::wrap_some;
-use crate::{Fields, Float, Value};
+use crate::value::{Fields, Float, wrap_some};
 
 /// Writes one value.
 #[derive(Clone, Copy, Default)]

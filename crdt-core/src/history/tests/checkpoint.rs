@@ -7,8 +7,10 @@ use crdt_test_cases::{env_or, few_or_full};
 
 use super::random::{edit, together};
 use super::{All, Person, people};
+use crate::history::History;
+use crate::state::edit::checkpoint::Checkpoint;
 use crate::types::sequence::tests::Chance;
-use crate::{Causal, Checkpoint, Delta, History, Merge, ReplicaId, Writer};
+use crate::{Causal, Delta, Merge, ReplicaId, Writer};
 
 /// Runs `edits` after a checkpoint, and moves them to `fresh`. Returns the state from before the move, and the new delta.
 fn reissued(person: &mut Person, fresh: u128, edits: impl FnOnce(&mut Person)) -> (Causal<All>, Delta<All>) {

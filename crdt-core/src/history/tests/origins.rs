@@ -6,8 +6,13 @@ use std::prelude::rust_2024::*;
 
 use super::super::Undone;
 use super::{All, Person};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::state::query::Context;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Path, Step};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta};
 
 /// For each copy, the dots that it was made from. Equal entries can share a copy.
 #[derive(Default)]

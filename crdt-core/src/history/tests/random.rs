@@ -7,8 +7,9 @@ use crdt_test_cases::few_or_full;
 
 use super::origins::{Origins, is_twin_of_any};
 use super::{All, Cursor, Person, people};
+use crate::state::store::Removable;
 use crate::types::sequence::tests::Chance;
-use crate::{Causal, Delta, Edit, List, Merge, Removable, Text, Timestamp};
+use crate::{Causal, Delta, Edit, List, Merge, Text, Timestamp};
 
 fn type_in(text: &mut Edit<'_, Text>, chance: &mut Chance) {
     let start = chance.below(text.len() + 1);
@@ -141,7 +142,7 @@ fn a_writer_alone_gets_back_every_earlier_value() {
             });
         }
 
-        person.history = crate::History::new(1_000);
+        person.history = crate::history::History::new(1_000);
         let mut values = vec![read(&person.state)];
         let mut at = 0;
         for turn in 0..120 {

@@ -3,7 +3,8 @@
 use std::prelude::rust_2024::*;
 
 use super::{All, Person, people};
-use crate::{EditError, History, Merge, Text, Timestamp};
+use crate::history::History;
+use crate::{EditError, Merge, Text, Timestamp};
 
 /// Two who know one column with these cards.
 fn with_cards(cards: &str) -> [Person; 2] {
@@ -193,7 +194,8 @@ fn an_element_that_two_added_stays_when_one_undoes_theirs_after_it_was_copied() 
 
 #[test]
 fn an_amount_below_a_converted_key_comes_back_once_for_all_readers() {
-    use crate::{Causal, Counter, Float, OrMap};
+    use crate::value::Float;
+    use crate::{Causal, Counter, OrMap};
     crate::fields! { struct Whole { counts: OrMap<u8, Counter> } }
     crate::fields! { struct Real { counts: OrMap<Float, Counter> } }
 
@@ -212,7 +214,7 @@ fn s29_anchors_and_what_arrives_late_stand_inside_restored_text() {
     let [mut a, mut b] = people();
     a.edit(|all| all.text().push("one two six"));
     a.meet(&mut b);
-    let anchor = a.state.text().anchor(5, crate::Side::After);
+    let anchor = a.state.text().anchor(5, crate::types::Side::After);
     b.edit(|all| all.text().insert(6, "X"));
     a.edit(|all| all.text().remove(2..9));
     assert_eq!(a.undo().text().resolve(&anchor), 5);
@@ -362,7 +364,7 @@ fn two_restore_a_counter_and_each_increment_counts_once() {
     b.edit(|all| newer.restore_into(all));
     a.meet(&mut b);
     assert_eq!((count(&a.state), count(&b.state)), (Some(8), Some(8)));
-    assert_eq!(count(&crate::decode::<crate::Causal<All>>(&a.state.encode()).unwrap()), Some(8));
+    assert_eq!(count(&crate::state::bytes::decode::<crate::Causal<All>>(&a.state.encode()).unwrap()), Some(8));
 
     // One takes back its restore. That of the other one holds.
     assert_eq!(count(b.undo()), Some(7));

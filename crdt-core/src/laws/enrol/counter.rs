@@ -5,7 +5,10 @@ use crate::laws::plain::EnrolledPlain;
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, replica_id};
 use crate::laws::subject::Refused;
-use crate::{BoundedCounter, Canonical, Counter, DotStore, Edit, EditError, GCounter, PnCounter, ReplicaId};
+use crate::state::bytes::Canonical;
+use crate::state::store::DotStore;
+use crate::types::counter::BoundedCounter;
+use crate::{Counter, Edit, EditError, GCounter, PnCounter, ReplicaId};
 use std::prelude::rust_2024::*;
 use std::string::ToString;
 

@@ -5,10 +5,14 @@ use crate::laws::op::{ElementOp, Few, NodeOp, NodesOp, Put, RegisterOp, SetOp, S
 use crate::laws::spec::{self, Shown};
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
-use crate::types::record::{Name, Nodes};
+use crate::types::counter::BoundedCounter;
+use crate::types::flag::DwFlag;
+use crate::types::map::LwwMap;
+use crate::types::record::{DocumentGrowMap, DocumentMap, Name, Nodes};
+use crate::types::set::RwSet;
+use crate::value::{Element, Float};
 use crate::{
-    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentMap, DwFlag, Edit, Element, EwFlag, Float, GCounter,
-    GSet, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, RwSet, Text, Value,
+    Counter, Document, Edit, EwFlag, GCounter, GSet, LwwRegister, MvRegister, Node, OrSet, PnCounter, Text, Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;

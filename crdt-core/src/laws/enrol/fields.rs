@@ -14,7 +14,7 @@ macro_rules! enrol_fields {
             const SHARES_PATHS: bool = $(<$store as $crate::laws::Enrolled>::SHARES_PATHS)||+;
 
             fn perform(
-                cursor: &mut <Self as $crate::DotStore>::Cursor<'_>,
+                cursor: &mut <Self as $crate::dot_store::DotStore>::Cursor<'_>,
                 op: &$crate::laws::StoreOp<Self>,
             ) -> ::core::result::Result<(), $crate::laws::Refused> {
                 $crate::enrol_fields!(@perform cursor, op, $($field: $store),+)
@@ -31,7 +31,7 @@ macro_rules! enrol_fields {
     };
     (@spec $store:ty) => { <$store as $crate::laws::Enrolled>::Spec };
     (@spec $store:ty, $($rest:ty),+) => {
-        $crate::laws::spec::BothFields<<$store as $crate::laws::Enrolled>::Spec, $crate::enrol_fields!(@spec $($rest),+)>
+        $crate::internal::BothFields<<$store as $crate::laws::Enrolled>::Spec, $crate::enrol_fields!(@spec $($rest),+)>
     };
     (@perform $cursor:ident, $op:ident, $field:ident: $store:ty) => {
         <$store as $crate::laws::Enrolled>::perform(&mut $cursor.$field(), $op)

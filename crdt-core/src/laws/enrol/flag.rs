@@ -4,7 +4,8 @@ use crate::laws::op::FlagOp;
 use crate::laws::spec;
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
-use crate::{DwFlag, Edit, EwFlag};
+use crate::types::flag::DwFlag;
+use crate::{Edit, EwFlag};
 use std::prelude::rust_2024::*;
 
 impl Enrolled for EwFlag {

@@ -5,13 +5,17 @@
 //! removed. They are hidden, and a later edit nearby may *sweep* them away.
 
 use super::register::stamp;
+use crate::data::change::{Observed, Path};
 use crate::laws::op::{JsonOp, JsonValue};
 use crate::laws::spec;
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
-use crate::plain::{Snapshot, Sweep};
+use crate::plain::Snapshot;
+use crate::state::patch::Sweep;
+use crate::state::store::DotStore;
 use crate::types::json::Act;
-use crate::{DotStore, Edit, Element, Fields, Json, Observed, Path, Value, WholeJson};
+use crate::value::{Element, Fields};
+use crate::{Edit, Json, Value, WholeJson};
 use std::collections::{BTreeMap, BTreeSet};
 use std::format;
 use std::prelude::rust_2024::*;

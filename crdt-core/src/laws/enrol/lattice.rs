@@ -1,11 +1,15 @@
 //! The plain lattices.
 
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::laws::op::{Either, Few, Put};
 use crate::laws::plain::{EnrolledPlain, PlainOp};
 use crate::laws::spec;
 use crate::laws::store::replica_id;
 use crate::laws::subject::Refused;
-use crate::{Canonical, Dot, DotSet, Max, Merge, Min, ReplicaId, Timestamp, VersionVector};
+use crate::merge::{Max, Min};
+use crate::state::bytes::Canonical;
+use crate::{Merge, ReplicaId, Timestamp, VersionVector};
 use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 use std::string::ToString;

@@ -1,10 +1,13 @@
 //! Lists.
 
+use crate::clock::dot::Dot;
+use crate::laws::edit_wins::EditWinsList;
 use crate::laws::op::{ListOp, position};
+use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
-use crate::laws::{EditWinsList, spec};
-use crate::{Dot, Edit, List, Removable};
+use crate::state::store::Removable;
+use crate::{Edit, List};
 use std::prelude::rust_2024::*;
 
 impl<V: Enrolled + Removable> Enrolled for List<V> {

@@ -5,8 +5,11 @@ use crate::laws::op::{AtKey, Few, MapOp, StampedMapOp, probes};
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
+use crate::state::store::Removable;
 use crate::types::map::marked::{MarkedKeys as _, Standing};
-use crate::{Edit, Element, GMap, LwwMap, OrMap, Removable};
+use crate::types::map::{GMap, LwwMap};
+use crate::value::Element;
+use crate::{Edit, OrMap};
 use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 

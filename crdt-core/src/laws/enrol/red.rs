@@ -1,9 +1,8 @@
 //! Red data: as the type in it.
 
-use crate::Red;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
-use crate::types::RedCursor;
+use crate::types::{Red, RedCursor};
 
 impl<S: Enrolled> Enrolled for Red<S> {
     type Spec = S::Spec;

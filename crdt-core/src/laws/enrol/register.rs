@@ -1,11 +1,14 @@
 //! Registers.
 
+use crate::clock::dot_set::DotSet;
 use crate::laws::op::{Few, RegisterOp, StampedOp, StampedPut};
 use crate::laws::plain::EnrolledPlain;
 use crate::laws::spec;
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
-use crate::{Canonical, DotSet, Edit, Element, LwwRegister, MvRegister, ReplicaId, Timestamp};
+use crate::state::bytes::Canonical;
+use crate::value::Element;
+use crate::{Edit, LwwRegister, MvRegister, ReplicaId, Timestamp};
 use std::prelude::rust_2024::*;
 use std::string::ToString;
 

@@ -1,11 +1,13 @@
 //! Rich texts.
 
+use crate::clock::dot_set::DotSet;
 use crate::laws::op::{RichTextOp, TextOp, position};
 use crate::laws::spec::{self, Specification};
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
 use crate::types::rich_text::{FlowEdit, FlowId};
-use crate::{DotSet, Edit, Element, RichText};
+use crate::value::Element;
+use crate::{Edit, RichText};
 use std::prelude::rust_2024::*;
 
 fn cell() -> FlowId {

@@ -1,10 +1,12 @@
 //! Texts.
 
+use crate::clock::dot_set::DotSet;
 use crate::laws::op::{LETTERS, TextOp, position};
 use crate::laws::spec::{self, Reading};
 use crate::laws::store::Enrolled;
 use crate::laws::subject::Refused;
-use crate::{DotSet, DotStore, Edit, Text};
+use crate::state::store::DotStore;
+use crate::{Edit, Text};
 use std::prelude::rust_2024::*;
 use std::string::ToString;
 

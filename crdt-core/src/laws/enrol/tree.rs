@@ -1,10 +1,13 @@
 //! Trees.
 
+use crate::clock::dot::Dot;
+use crate::data::parent::Parent;
 use crate::laws::op::{TreeOp, position};
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
-use crate::{Dot, Edit, EditError, Parent, Removable, Tree};
+use crate::state::store::Removable;
+use crate::{Edit, EditError, Tree};
 use std::prelude::rust_2024::*;
 
 /// The nodes and the parents, as a [`TreeOp`] counts them.

@@ -4,7 +4,9 @@ use crate::laws::op::{Few, MapOp, probes};
 use crate::laws::spec;
 use crate::laws::store::{Enrolled, StoreOp, StoreValue};
 use crate::laws::subject::Refused;
-use crate::{Edit, Element, Removable, WholeMap};
+use crate::state::store::Removable;
+use crate::value::Element;
+use crate::{Edit, WholeMap};
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
 

@@ -18,7 +18,7 @@ use std::prelude::rust_2024::*;
 pub struct Nodes<K, const IS_MAP: bool = false>(PhantomData<K>);
 
 /// The value under one name, by kind, without kinds that are empty. Values are text, as they have no common type.
-pub type Shown = BTreeMap<&'static str, String>;
+pub(crate) type Shown = BTreeMap<&'static str, String>;
 
 fn show<S: Specification>(shown: &mut Shown, kind: &'static str, view: &View<'_, S::Op>) {
     if !S::is_bottom(view) {

@@ -227,12 +227,12 @@ impl Specification for WholeJsonValues {
 /// can tell only if somebody has created their container again at the same time. Then each choice allows one value.
 #[cfg(test)]
 #[derive(Debug)]
-pub struct SweptJson;
+pub(crate) struct SweptJson;
 
 /// The values that a reader may see. A state has one. Two of these are equal if they share a value.
 #[cfg(test)]
 #[derive(Debug)]
-pub struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
+pub(crate) struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
 
 #[cfg(test)]
 impl PartialEq for AnyOf {

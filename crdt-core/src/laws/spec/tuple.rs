@@ -12,11 +12,11 @@ use std::prelude::rust_2024::*;
 /// The longest tuple shows. Each number is that of the greatest write by timestamp and writer, among those that nobody
 /// has replaced. A removal and a creation replace all that they saw.
 #[derive(Debug)]
-pub struct MergedTuple;
+pub(crate) struct MergedTuple;
 
 /// Like [`MergedTuple`], but the tuple of the greatest creation shows, with only the writes that were made in it.
 #[derive(Debug)]
-pub struct WholeTuple;
+pub(crate) struct WholeTuple;
 
 /// A length, and in `WholeJson` the creation.
 type Family = (usize, Option<EventId>);

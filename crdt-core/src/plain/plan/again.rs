@@ -15,13 +15,19 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{Planned, Planner};
+use crate::Value;
+use crate::codec::Kind;
+use crate::data::change::Step;
+use crate::data::parent::{Parent, TOPS};
+use crate::data::snapshot::parse_id;
 use crate::plain::PlainErrorKind::Missing;
-use crate::plain::{Op, Shape, Snapshot, TOPS, Type, View, parse_id};
-use crate::{Kind, Parent, Step, Value};
+use crate::plain::{Shape, Snapshot, Type};
+use crate::state::patch::Op;
+use crate::types::view::View;
 
 impl Planner {
     /// Writes the data of a form's conflict at its path. An item that is gone is added at the end. If that is one around the path, it
-    /// has only this data: call [`removed_around`](crate::ConflictWatch::removed_around) first.
+    /// has only this data: call [`removed_around`](crate::conflicts::ConflictWatch::removed_around) first.
     pub fn write_again(
         &mut self,
         root: View<'_>,

@@ -16,12 +16,16 @@
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::nested::Nested as _;
+use crate::data::change::Step;
 use crate::data::matching::print;
-use crate::plain::{Snapshot, Stored, View};
+use crate::plain::Snapshot;
 use crate::types::record::Slot;
-use crate::types::view::item;
-use crate::{Dot, DotSet, Kind, Node, Step, Value};
+use crate::types::view::{Stored, View, item};
+use crate::{Node, Value};
 
 /// Returns the dots of all that is stored in the child of `now` at `step`, including values that are hidden.
 pub(super) fn dots_below(now: View<'_>, step: &Step) -> DotSet {

@@ -22,13 +22,18 @@ use self::body::{Body, Place};
 use super::json::check_json_in;
 use super::leaves::check_size;
 use super::{Planned, Planner};
+use crate::Value;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
+use crate::data::parent::Parent;
 use crate::data::snapshot::ABSENT;
-use crate::plain::{Op, Shape, Snapshot, Stored, Type, View};
+use crate::plain::{Shape, Snapshot, Type};
+use crate::state::patch::Op;
 use crate::state::rows::{RowWriter, Tag};
 use crate::types::json::rows::JsonRows;
 use crate::types::map::marked::{MarkedKeys as _, Standing};
 use crate::types::record::Slot;
-use crate::{Kind, Parent, Path, Step, Value};
+use crate::types::view::{Stored, View};
 
 /// The rows for one container that are not in the patch yet, because more may follow.
 #[derive(Debug)]

@@ -19,14 +19,18 @@ use alloc::vec::Vec;
 
 use super::leaves::{TOO_LARGE, key_weight};
 use super::{OTHER_TYPE, Planned, Planner};
-use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::codec::{DEPTH_MAX, Kind, VALUE_BYTES_MAX};
+use crate::data::change::Step;
+use crate::data::parent::Parent;
 use crate::data::snapshot::ABSENT;
 use crate::plain::PlainErrorKind::{BadValue, OtherType, TooDeep, TooLarge};
-use crate::plain::{Op, Snapshot, Type, View};
+use crate::plain::{Snapshot, Type};
+use crate::state::patch::Op;
 use crate::types::json::array::PACKED_MAX;
 use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
 use crate::types::json::tuple::numbers_of;
-use crate::{Kind, Parent, ReplicaId, Step, Value};
+use crate::types::view::View;
+use crate::{ReplicaId, Value};
 
 /// Returns the kind that stores this data in JSON: a map for an object, a list for an array, and `None` for a scalar.
 pub(super) fn container_kind(data: &Snapshot) -> Option<Kind> {

@@ -19,14 +19,18 @@ use alloc::vec::Vec;
 
 use super::losses::blends_words;
 use super::{Planned, Planner, items_of};
-use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::Value;
+use crate::codec::{DEPTH_MAX, Kind, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
+use crate::data::change::Step;
 use crate::data::diff::{merged, splices_between};
 use crate::data::matching::{Members, exact_print};
 use crate::plain::PlainErrorKind::{BadValue, OutOfRange, Schema, TooDeep, TooLarge};
-use crate::plain::{Op, Snapshot, Stored, View};
+use crate::plain::Snapshot;
+use crate::state::patch::Op;
+use crate::types::view::{Stored, View};
+use crate::value::Element as _;
 use crate::value::convert::integer;
-use crate::{Element as _, Kind, Step, Value};
 
 impl Planner {
     /// Plans a rich text whose shape shows it as a string. It parses both strings into blocks, and plans those.

@@ -27,12 +27,15 @@ use super::positions::Positions;
 use super::present::{displaced, stored_indexes};
 use super::unknown::{has_unknown_fields, read_all};
 use super::{Planned, Planner, items_of};
+use crate::clock::dot::Dot;
 use crate::collections::align::{Index, rising};
 use crate::collections::hash;
 use crate::data::matching::Matching;
-use crate::plain::{Op, Patch, PlainError, Snapshot, View};
-use crate::types::view::item;
-use crate::{ConflictKind, Dot, Parent};
+use crate::data::parent::Parent;
+use crate::plain::{PlainError, Snapshot};
+use crate::state::patch::{Op, Patch};
+use crate::types::view::{View, item};
+use crate::visibility::ConflictKind;
 
 /// The three versions of a list, and what has become of the items of the base.
 struct Versions<'a> {

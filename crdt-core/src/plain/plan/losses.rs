@@ -22,10 +22,15 @@ use alloc::vec::Vec;
 
 use super::unseen::{Search, sole_writer};
 use super::{Planned, Planner, items_of};
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::data::diff::merged;
 use crate::data::snapshot::ABSENT;
-use crate::plain::{Snapshot, Stored, View};
-use crate::{ConflictKind, Dot, Kind, Node, Path, Step, Value};
+use crate::plain::Snapshot;
+use crate::types::view::{Stored, View};
+use crate::visibility::ConflictKind;
+use crate::{Node, Value};
 
 /// A place where a patch takes away an edit that came after the base. Whoever applies the patch reads that place before
 /// and after, and reports it.

@@ -15,9 +15,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::Planner;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::data::matching::Matching;
-use crate::plain::{Patch, Shape, Snapshot, View};
-use crate::{Dot, Kind, Path, Step};
+use crate::plain::{Shape, Snapshot};
+use crate::state::patch::Patch;
+use crate::types::view::View;
 
 /// The items that a save has taken the rows of one list or tree for. The rows of a tree are those of its outlines.
 #[derive(Clone, Debug)]

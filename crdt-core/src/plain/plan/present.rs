@@ -23,13 +23,16 @@ use alloc::vec::Vec;
 use super::Planner;
 use super::creation::{Creation, dots_below};
 use super::list::indexes_of;
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
 use crate::collections::align::{Index, Token, rising};
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
+use crate::data::change::Step;
 use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
-use crate::plain::{Shape, Snapshot, View};
-use crate::types::view::item;
-use crate::{Dot, Kind, Step, Value};
+use crate::plain::{Shape, Snapshot};
+use crate::types::view::{View, item};
 
 /// Returns for each item of `base` its index among the stored `items` of the list `now`, or `None` if it is gone or
 /// cannot be recognised.

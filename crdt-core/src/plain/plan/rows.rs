@@ -21,13 +21,16 @@ use alloc::vec::Vec;
 use super::list::indexes_of;
 use super::unknown::{has_unknown_fields, read_all};
 use super::{Planned, Planner, items_of};
+use crate::Value;
+use crate::clock::dot::Dot;
 use crate::collections::hash;
+use crate::data::change::Step;
 use crate::data::matching::{Matching, id_of, print};
 use crate::data::resemblance::Strings;
 use crate::plain::PlainErrorKind::BadValue;
 use crate::plain::item_ids::new_row;
-use crate::plain::{PlainError, Snapshot, View};
-use crate::{Dot, Step, Value};
+use crate::plain::{PlainError, Snapshot};
+use crate::types::view::View;
 
 const UNCLEAR: &str = "it is unclear which row is this item, which has fields that the type does not know: give the rows \
     the field `#[serde(rename = \"$itemId\")] id: Option<Dot>`, or remove and add rows in separate edits";

@@ -12,10 +12,15 @@ use alloc::vec::Vec;
 use super::pairing::Pairing;
 use super::tree::{OutlineNode, parse_outlines};
 use super::{items_of, with_stored_keys};
-use crate::data::snapshot::ABSENT;
-use crate::plain::{Snapshot, TOPS, View, spell_id};
-use crate::types::view::item;
-use crate::{Dot, DotSet, Kind, Path, Step, Value};
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
+use crate::data::parent::TOPS;
+use crate::data::snapshot::{ABSENT, spell_id};
+use crate::plain::Snapshot;
+use crate::types::view::{View, item};
 
 /// A walk through the saved data.
 pub(in crate::plain) struct Saved<'a> {

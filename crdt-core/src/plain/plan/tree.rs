@@ -28,14 +28,20 @@ use super::list::indexes_of;
 use super::positions::Positions;
 use super::present::displaced;
 use super::{Planned, Planner, entries_of, items_of};
-use crate::collections::align::Index;
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::collections::align::{Index, rising};
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeMap;
-use crate::data::snapshot::ABSENT;
+use crate::data::parent::{Parent, TOPS};
+use crate::data::snapshot::{ABSENT, parse_id};
 use crate::plain::PlainErrorKind::BadValue;
-use crate::plain::{Op, Patch, PlainError, Snapshot, Stored, TOPS, View, parse_id, rising};
-use crate::types::view::item;
-use crate::{ConflictKind, DocumentTree, Dot, DotSet, Parent, Value};
+use crate::plain::{PlainError, Snapshot};
+use crate::state::patch::{Op, Patch};
+use crate::types::tree::DocumentTree;
+use crate::types::view::{Stored, View, item};
+use crate::visibility::ConflictKind;
 
 /// A node of an outline, or one of the three tops. It refers to others by their indexes in [`parse_outlines`].
 pub(super) struct OutlineNode<'d> {

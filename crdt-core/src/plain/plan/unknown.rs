@@ -18,7 +18,8 @@ use crate::collections::hash;
 use crate::data::matching::print;
 use crate::data::shape::ANY;
 use crate::data::snapshot::name_of;
-use crate::plain::{Snapshot, View};
+use crate::plain::Snapshot;
+use crate::types::view::View;
 
 /// Reads all that is stored at a place, including the fields that its shape lacks. Empty fields are left out.
 pub(super) fn read_all(place: View<'_>) -> Snapshot {

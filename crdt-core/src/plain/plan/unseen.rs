@@ -21,15 +21,19 @@ use super::creation::dots_below;
 use super::json::container_kind;
 use super::present::{displaced, letter_sum, stored_indexes};
 use super::{items_of, tree, with_stored_keys};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::data::diff::splices_between;
 use crate::data::matching::Members;
 use crate::data::snapshot::ABSENT;
-use crate::plain::{Snapshot, Stored, Type, View};
+use crate::plain::{Snapshot, Type};
 use crate::types::json::array::packed_index;
 use crate::types::json::tuple::tuple_len;
 use crate::types::record::{NodeEntry, Slot};
-use crate::types::view::item;
-use crate::{Dot, DotSet, Kind, Node, Path, Step, Value};
+use crate::types::view::{Stored, View, item};
+use crate::{Node, Value};
 
 /// A search for unseen data. Each `in_` method returns true if it finds some. They visit all of it, to note each
 /// writer.

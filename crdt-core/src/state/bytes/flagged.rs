@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 
 use super::Form;
 use super::{read_root, write_root};
-use crate::DotStore;
 use crate::codec::{DecodeLimits, Decoder, Encoder};
+use crate::state::store::DotStore;
 
 /// The least size of such flags. Shorter bytes are read only once.
 pub(crate) const BYTES_MIN: usize = 257 * 257;

@@ -9,10 +9,13 @@ use alloc::boxed::Box;
 
 use super::flagged;
 use super::{check_spelling, read_root, write_root};
+use crate::Delta;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::state::entries::Entries;
 use crate::state::indexed::Indexed;
-use crate::{Delta, Dot, DotSet, DotStore};
+use crate::state::store::DotStore;
 
 impl<S: DotStore> Delta<S> {
     /// Writes the delta without the dots it creates ([`own`](Self::own)), for a message that names these dots itself.

@@ -3,9 +3,10 @@
 //! The general path puts the entries into a store and encodes that. Both paths give the same bytes. To check that,
 //! tests can turn this one off and count its uses, through `ShortPath`.
 
+use crate::clock::dot_set::DotSet;
 use crate::codec::{Decoder, Encoder};
 use crate::state::entries::Entries;
-use crate::{DotSet, DotStore};
+use crate::state::store::DotStore;
 
 impl<S: DotStore> Entries<S> {
     /// Writes the entries if there is exactly one, and its store has the short path. Otherwise writes nothing, and

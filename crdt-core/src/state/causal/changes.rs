@@ -14,13 +14,16 @@ use alloc::vec::Vec;
 
 use super::Causal;
 use super::report::{Reporter, Reporting, StepSize, Touch};
+use crate::clock::dot::DotRun;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Change, Outline, Path, Step};
-use crate::{Delta, DotRun, DotStore, Kind, Merge};
+use crate::state::store::DotStore;
+use crate::{Delta, Merge};
 
 impl<S: DotStore> Causal<S> {
     /// Merges a delta and returns what a reader would notice: one [`Change`] for each element, key or value that looks
-    /// different now. If a concurrent write loses, it causes no change, unless its place is [crowded](crate::Observed::Crowded).
+    /// different now. If a concurrent write loses, it causes no change, unless its place is [crowded](crate::changes::Observed::Crowded).
     ///
     /// Reads each place that the delta touches once before and once after the merge, however many entries are there.
     pub fn merge_changes(&mut self, delta: &Delta<S>) -> Vec<Change> {
@@ -28,9 +31,9 @@ impl<S: DotStore> Causal<S> {
     }
 
     /// Like [`merge_changes`](Self::merge_changes). Also returns the places under keys of maps that were written to, and
-    /// show nothing before and after. A tombstone there, as in an [`LwwMap`](crate::LwwMap), makes the key above it come or go.
+    /// show nothing before and after. A tombstone there, as in an [`LwwMap`](crate::types::map::LwwMap), makes the key above it come or go.
     ///
-    /// If items of lists came, went or moved, the place of one of them follows. [Indexes](crate::Observed::Index) hold for one merge.
+    /// If items of lists came, went or moved, the place of one of them follows. [Indexes](crate::changes::Observed::Index) hold for one merge.
     /// Where changes and places of several merges stand in a row, this tells where each merge ends.
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
         self.merge_reporting(delta, Outline::Nothing)

@@ -4,8 +4,10 @@ use alloc::vec::Vec;
 
 use super::Causal;
 use super::report::{Report, Reporter, Reporting};
+use crate::state::edit::rollback::Rollback;
 use crate::state::edit::{Observer, Transaction};
-use crate::{Delta, DotStore, EditError, Rollback, Writer};
+use crate::state::store::DotStore;
+use crate::{Delta, EditError, Writer};
 
 /// What [`Causal::try_edit_with`] makes beside the edit.
 #[doc(hidden)]

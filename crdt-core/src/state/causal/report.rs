@@ -27,6 +27,9 @@ use core::mem;
 use alloc::vec::Vec;
 
 use super::Causal;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::hash;
 use crate::collections::small::{BTreeSet, HashTable};
 use crate::collections::sort::Sort as _;
@@ -37,7 +40,7 @@ use crate::state::edit::Observer;
 use crate::state::indexed::Indexed;
 use crate::state::marks::KeyMark;
 use crate::state::query::{Overruled, Reveal, Sharers};
-use crate::{Dot, DotRun, DotSet, DotStore, Kind};
+use crate::state::store::DotStore;
 
 /// The number of places up to which a linear search finds one. More get a hash table.
 const SCANNED_MAX: usize = 8;

@@ -7,10 +7,12 @@
 use alloc::vec::Vec;
 use core::fmt;
 
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::DEPTH_MAX;
-use crate::state::query::Moves;
-use crate::state::query::Reissue;
-use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
+use crate::state::query::{Moves, Reissue};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, ReplicaId, Writer};
 
 /// A point in the life of a writer. The edits that it has made since can be issued again under another id.
 ///
@@ -20,7 +22,8 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// **Use this only if nobody else has these edits**, not even a copy of the state. Otherwise they count twice.
 ///
 /// ```
-/// use crdt_core::{Causal, Checkpoint, Merge, PnCounter, ReplicaId, Writer};
+/// use crdt_core::internal::Checkpoint;
+/// use crdt_core::{Causal, Merge, PnCounter, ReplicaId, Writer};
 ///
 /// let [id, fresh] = [1, 2].map(ReplicaId::from_u128);
 /// let mut peer = Causal::<PnCounter>::new();
@@ -41,8 +44,8 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// ```
 ///
 /// **What changes.** A reader sees the same data. But the new items, nodes and tables get other ids, and anchors in the new text lead
-/// elsewhere. The new id [reclaims](crate::Edit::reclaim) the rights of a [`BoundedCounter`](crate::BoundedCounter) that the
-/// edits have used. **Drop the writer's [`History`](crate::History)**: it names the old dots, so it would undo other edits.
+/// elsewhere. The new id [reclaims](crate::Edit::reclaim) the rights of a [`BoundedCounter`](crate::types::counter::BoundedCounter) that the
+/// edits have used. **Drop the writer's [`History`](crate::undo::History)**: it names the old dots, so it would undo other edits.
 ///
 /// **Cost.** A checkpoint holds a copy of the writer's running totals.
 pub struct Checkpoint<S: DotStore> {

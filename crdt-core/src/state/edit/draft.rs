@@ -5,10 +5,13 @@ use core::{fmt, mem};
 use alloc::vec::Vec;
 
 use super::{Observer, Transaction};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::state::causal::report::{Report, Reporter, Reporting};
 use crate::state::entries::Entries;
 use crate::state::indexed::runs_among;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, EditError, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, EditError, Writer};
 
 /// An edit that is tried out in several steps. It ends with its delta, and with the state as it was before.
 ///
@@ -16,7 +19,8 @@ use crate::{Causal, Delta, Dot, DotSet, DotStore, EditError, Writer};
 /// nothing of it: a step costs as much as an edit, and so does undoing it.
 ///
 /// ```
-/// use crdt_core::{Causal, Draft, Merge, OrSet, ReplicaId, Writer};
+/// use crdt_core::internal::Draft;
+/// use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer};
 ///
 /// let mut draft = Draft::new(Causal::<OrSet<u64>>::new(), Writer::new(ReplicaId::from_u128(1)));
 /// draft.edit(|set| set.insert(7u64))?;

@@ -1,6 +1,9 @@
 //! Removes expired keys, wherever their maps are in a store.
 
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, Timestamp};
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::state::store::DotStore;
+use crate::{Edit, Timestamp};
 
 impl<S: DotStore> Edit<'_, S> {
     /// Removes at most `keys_max` expired keys from the [`ExpiringMap`](crate::ExpiringMap)s at and below this place.

@@ -10,11 +10,13 @@
 use alloc::vec::Vec;
 
 use super::Edit;
+use crate::EditError;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DEPTH_MAX, Ids};
 use crate::state::indexed::Indexed;
 use crate::state::patch::UNFIT;
 use crate::state::rows::{Fill, RowReader, Rows, Times};
-use crate::{Dot, DotRun, DotStore, EditError};
+use crate::state::store::DotStore;
 
 /// Rows on their way down to their container.
 #[doc(hidden)]

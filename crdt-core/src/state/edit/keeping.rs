@@ -5,7 +5,9 @@
 use alloc::boxed::Box;
 
 use super::{Built, Edit, Inside, Ledger, Reach, Scope};
-use crate::{Dot, DotStore, ReplicaId};
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
+use crate::state::store::DotStore;
 
 impl<S: DotStore> Edit<'_, S> {
     /// Returns a cursor like [`inside`](Self::inside). When that ends, it writes the entry that `keep` returns, if any.

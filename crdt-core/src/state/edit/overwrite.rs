@@ -2,9 +2,11 @@
 //!
 //! A *place* is where a store keeps an entry, as the index of live dots remembers it.
 
+use crate::clock::dot::Dot;
 use crate::state::entries::Entries;
 use crate::state::indexed::Indexed;
-use crate::{Dot, DotStore, Timestamp, Value};
+use crate::state::store::DotStore;
+use crate::{Timestamp, Value};
 
 /// The time and the value of a write of a register. Only a last-writer register keeps the time.
 pub(crate) type Write = (Timestamp, Value);

@@ -6,8 +6,10 @@ use alloc::vec::Vec;
 
 use super::Transaction;
 use super::overwrite::Replaced;
+use crate::clock::dot_set::DotSet;
 use crate::state::entries::Entries;
-use crate::{Causal, Delta, DotSet, DotStore, Writer};
+use crate::state::store::DotStore;
+use crate::{Causal, Delta, Writer};
 
 /// What an edit has removed, kept for [`Causal::roll_back`].
 #[doc(hidden)]

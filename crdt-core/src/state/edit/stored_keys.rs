@@ -7,10 +7,13 @@
 use core::any::TypeId;
 
 use super::{Scope, dots_of};
+use crate::clock::dot::DotRun;
+use crate::clock::dot_set::DotSet;
 use crate::state::bytes::recode;
-use crate::types::record::FieldName;
+use crate::state::store::DotStore;
+use crate::types::record::originals::FieldName;
 use crate::types::view::untyped;
-use crate::{Document, DotRun, DotSet, DotStore, Node};
+use crate::{Document, Node};
 
 /// Writes an entry of a struct with its keys in their stored form. Returns false, and writes nothing, if no key of it
 /// has another form. The caller then writes it as usual.

@@ -1,16 +1,20 @@
 //! Removes the unfit values at a place that an edit clears or overwrites.
 //!
 //! A value is *unfit* if another program wrote it into a field whose Rust type cannot hold it, such as a string in a
-//! register of numbers. The field [skips it](crate::Mismatch), and the struct around the field keeps it. So the request
+//! register of numbers. The field [skips it](crate::conflicts::Mismatch), and the struct around the field keeps it. So the request
 //! goes up from cursor to cursor until it reaches that struct, which builds the path only if it has any such values.
 
 use core::any::Any;
 
 use super::Inside;
+use crate::EditError;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
+use crate::state::store::DotStore;
 use crate::types::list::Rule;
-use crate::types::record::FieldName;
+use crate::types::record::originals::FieldName;
 use crate::types::sequence::Name;
-use crate::{Dot, DotStore, EditError, Kind, Path, Step};
 
 /// A function that appends the steps from a cursor down to the edited place.
 pub(super) type Below<'b> = &'b dyn Fn(&mut Path);

@@ -9,9 +9,10 @@
 use alloc::vec::Vec;
 
 use super::{END, TEXT, Tag};
-use crate::codec::{DEPTH_MAX, Decoder, Ids, NAME_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::Value;
+use crate::codec::{DEPTH_MAX, Decoder, Ids, Kind, NAME_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::data::matching::TUPLE_MAX;
-use crate::{Element as _, Kind, Value};
+use crate::value::Element as _;
 
 /// No store adds more than this to the weight of a new entry, beside its key. Neither does a value, beside its bytes.
 const STORE_WEIGHT_MAX: usize = 80;

@@ -11,8 +11,11 @@ use core::fmt;
 use alloc::string::String;
 
 use super::{END, Fill, NULL, Tag, Times};
-use crate::codec::{Decoder, Ids};
-use crate::{Dot, DotRun, DotStore, Element, Kind, ReplicaId, Timestamp};
+use crate::clock::dot::{Dot, DotRun};
+use crate::codec::{Decoder, Ids, Kind};
+use crate::state::store::DotStore;
+use crate::value::Element;
+use crate::{ReplicaId, Timestamp};
 
 /// Stands at the body that [`DotStore::add_row`] is to read. Its methods return `None` if the rows were meant for another type.
 pub struct RowReader<'b> {

@@ -3,7 +3,7 @@
 //! *Rows* hold the data of new items, nodes or keys in one buffer, and a *body* is the part for one store. A value of
 //! JSON is stored as a register, beside which lies the *content* of an object or an array.
 
-use crate::Kind;
+use crate::codec::Kind;
 use crate::data::shape::Type;
 
 const KIND_BITS: u8 = 0x1f;

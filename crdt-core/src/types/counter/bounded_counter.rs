@@ -15,11 +15,12 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::totals::{Part, Total, Totals, is_totals};
+use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::collections::ordered::Ordered;
-use crate::collections::small::{Large, large};
-use crate::collections::small::{Nested as _, Sort as _};
-use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
+use crate::collections::small::{Large, Nested as _, Sort as _, large};
+use crate::state::query::Undoing;
+use crate::{Edit, EditError, ReplicaId};
 use books::Books;
 
 /// A counter that never falls below zero, although replicas subtract from it without asking each other. Use it for

@@ -7,9 +7,11 @@
 use alloc::vec::Vec;
 
 use super::Counter;
+use crate::ReplicaId;
+use crate::clock::dot::{Dot, DotRun};
 use crate::collections::small::BTreeSet;
-use crate::state::query::{Identity, Query};
-use crate::{Dot, DotRun, DotStore as _, ReplicaId, Undoing};
+use crate::state::query::{Identity, Query, Undoing};
+use crate::state::store::DotStore as _;
 
 /// How many entries stand before the amount of a copy.
 pub(super) const LABEL_LEN: u64 = 3;
@@ -80,7 +82,7 @@ impl Counter {
 
     /// Answers a query of an undo or a restore about an entry of a counter, so that copies keep their labels and count
     /// once. `now` is the present counter, and `removed` has the entries that the undone edit has removed. See
-    /// [`DotStore::undo`](crate::DotStore::undo).
+    /// [`DotStore::undo`](crate::dot_store::DotStore::undo).
     pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         // Returns the label of a removed entry, if that was part of a copy itself.
         let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);

@@ -10,13 +10,15 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::copies::{Copies, LABEL_LEN};
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::Large;
 use crate::data::change::{Observed, Path};
 use crate::state::rows::RowReader;
-use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
+use crate::state::store::{DotStore, Removable};
+use crate::{Edit, EditError, ReplicaId};
 
 /// A counter that can be the value of an [`OrMap`](crate::OrMap). Each increment has its own dot, so removing the key
 /// removes exactly the increments that the removal has seen.
@@ -223,7 +225,7 @@ impl Edit<'_, Counter> {
     /// zero already, even an amount of 0 is refused.
     ///
     /// Concurrent calls on several replicas can still take the counter below zero.
-    /// [`BoundedCounter`](crate::BoundedCounter) prevents that.
+    /// [`BoundedCounter`](crate::types::counter::BoundedCounter) prevents that.
     ///
     /// # Errors
     /// [`EditError::BelowZero`], or [`EditError::Overflow`] if `amount` is above `i64::MAX`. Nothing changes.
@@ -318,7 +320,12 @@ impl DotStore for Counter {
         if self.is_bottom() { Observed::Absent } else { Observed::Number(self.value) }
     }
 
-    fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut crate::Undoing) {
+    fn undo(
+        entry: &mut Self::Entry,
+        now: Option<&Self>,
+        removed: Option<&Self>,
+        undoing: &mut crate::state::query::Undoing,
+    ) {
         Self::answer(entry, now, removed, undoing);
     }
 

@@ -2,7 +2,8 @@
 
 use super::totals::{Part, Totals, is_totals};
 use crate::collections::small::{Large, large};
-use crate::{Edit, EditError, ReplicaId, Undoing};
+use crate::state::query::Undoing;
+use crate::{Edit, EditError, ReplicaId};
 
 /// A counter that only grows.
 ///

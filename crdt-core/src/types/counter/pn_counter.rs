@@ -3,12 +3,12 @@
 use alloc::vec::Vec;
 
 use super::totals::{Part, Total, Totals, is_totals};
-use crate::DotSet;
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::collections::small::{Large, large};
 use crate::state::query;
-use crate::state::query::{Amount, Query};
-use crate::{Edit, EditError, ReplicaId, Undoing};
+use crate::state::query::{Amount, Query, Undoing};
+use crate::{Edit, EditError, ReplicaId};
 
 /// A counter that goes up and down. Each replica has two running totals: one of its increments and one of its
 /// decrements.
@@ -35,7 +35,7 @@ use crate::{Edit, EditError, ReplicaId, Undoing};
 ///
 /// **Source.** Shapiro et al. 2011, section 3.1.3.
 ///
-/// **Choose** [`BoundedCounter`](crate::BoundedCounter) if the value may never fall below a bound, and
+/// **Choose** [`BoundedCounter`](crate::types::counter::BoundedCounter) if the value may never fall below a bound, and
 /// [`Counter`](crate::Counter) for the values of an [`OrMap`](crate::OrMap).
 #[derive(Clone, PartialEq, Default)]
 pub struct PnCounter {

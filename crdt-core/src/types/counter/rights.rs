@@ -5,8 +5,9 @@
 
 use crate::state::causal::Causal;
 use crate::state::edit::Transaction;
-use crate::types::counter::Rights;
-use crate::{BoundedCounter, Delta, DotStore, EditError, ReplicaId, Writer};
+use crate::state::store::DotStore;
+use crate::types::counter::{BoundedCounter, Rights};
+use crate::{Delta, EditError, ReplicaId, Writer};
 
 impl<S: DotStore> Causal<S> {
     /// Returns a delta that says where a [`BoundedCounter`] of this state lies, and no more. `None` if nobody has edited

@@ -8,14 +8,14 @@ mod parts;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::ReplicaId;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
 use crate::state::bytes::{Form, read, write};
-use crate::state::query::Moves;
-use crate::state::query::{Query, Reissue};
-use crate::{Dot, DotRun, ReplicaId, Undoing};
+use crate::state::query::{Moves, Query, Reissue, Undoing};
 pub(super) use parts::Part;
 use parts::Parts;
 
@@ -481,12 +481,12 @@ macro_rules! is_totals {
             }
         }
 
-        impl $crate::DotStore for $counter {
+        impl $crate::dot_store::DotStore for $counter {
             type Entry = $total;
             type Place = ();
             type Cursor<'a> = $crate::Edit<'a, Self>;
 
-            const KIND: $crate::Kind = $crate::Kind::$counter;
+            const KIND: $crate::codec::Kind = $crate::codec::Kind::$counter;
 
             $crate::types::apply::plain_methods!();
 
@@ -498,7 +498,7 @@ macro_rules! is_totals {
                 self.totals.is_empty()
             }
 
-            fn graft(&mut self, dot: $crate::Dot, total: Self::Entry) {
+            fn graft(&mut self, dot: $crate::clocks::Dot, total: Self::Entry) {
                 self.totals.graft(dot, total);
             }
 
@@ -506,23 +506,23 @@ macro_rules! is_totals {
                 (levels > 0).then(|| Self::STORE_WEIGHT + super::totals::Total::weigh(total))
             }
 
-            fn prune(&mut self, dot: $crate::Dot, (): &()) {
+            fn prune(&mut self, dot: $crate::clocks::Dot, (): &()) {
                 self.totals.prune(dot);
             }
 
-            fn entry(&self, dot: $crate::Dot, (): &()) -> Self::Entry {
+            fn entry(&self, dot: $crate::clocks::Dot, (): &()) -> Self::Entry {
                 self.totals.at(dot).cloned().unwrap_or_default()
             }
 
-            fn visit(&self, visit: &mut dyn FnMut($crate::DotRun, ())) {
+            fn visit(&self, visit: &mut dyn FnMut($crate::clocks::DotRun, ())) {
                 self.totals.visit(visit);
             }
 
-            fn observe(&self, _: &Self::Entry, _: &mut $crate::Path) -> $crate::Observed {
+            fn observe(&self, _: &Self::Entry, _: &mut $crate::changes::Path) -> $crate::changes::Observed {
                 if self.totals.is_empty() {
-                    return $crate::Observed::Absent;
+                    return $crate::changes::Observed::Absent;
                 }
-                $crate::Observed::Number(i128::try_from(self.value()).unwrap_or(i128::MAX))
+                $crate::changes::Observed::Number(i128::try_from(self.value()).unwrap_or(i128::MAX))
             }
 
             fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
@@ -545,13 +545,13 @@ macro_rules! is_totals {
         }
 
         /// The encoding of a counter outside a [`Causal`](crate::Causal).
-        impl $crate::Canonical for $counter {
+        impl $crate::codec::Canonical for $counter {
             fn encode(&self) -> alloc::vec::Vec<u8> {
-                self.totals.encode_alone(<Self as $crate::DotStore>::KIND)
+                self.totals.encode_alone(<Self as $crate::dot_store::DotStore>::KIND)
             }
 
             fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits) -> Result<Self, $crate::DecodeError> {
-                Totals::read_alone(<Self as $crate::DotStore>::KIND, bytes, limits).map(|totals| Self { totals: $crate::collections::small::large(totals) })
+                Totals::read_alone(<Self as $crate::dot_store::DotStore>::KIND, bytes, limits).map(|totals| Self { totals: $crate::collections::small::large(totals) })
             }
         }
 

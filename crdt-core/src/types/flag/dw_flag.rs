@@ -4,10 +4,13 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
+use crate::Edit;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::data::change::{Observed, Path};
+use crate::state::query::Undoing;
+use crate::state::store::DotStore;
 use crate::types::siblings::{self, Siblings};
-use crate::{Dot, DotRun, DotStore, Edit, Undoing};
 
 /// A boolean for which disable wins over a concurrent enable. It starts unset.
 ///

@@ -4,11 +4,14 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
+use crate::Edit;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Observed, Path};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Removable};
 use crate::types::siblings::Siblings;
-use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
 /// A boolean for which enable wins over a concurrent disable. It starts unset.
 ///
@@ -37,7 +40,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
 ///
 /// **Source.** Almeida et al. 2018, section 7.3.3; Riak's `riak_dt_od_flag`.
 ///
-/// **Choose** [`DwFlag`](crate::DwFlag) if "off" must win, as with consent.
+/// **Choose** [`DwFlag`](crate::types::flag::DwFlag) if "off" must win, as with consent.
 #[derive(Clone, Default)]
 pub struct EwFlag {
     enables: Siblings<()>,

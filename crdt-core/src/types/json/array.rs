@@ -10,10 +10,13 @@
 use alloc::vec::Vec;
 
 use super::shown::{Container, Shown};
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::types::Anchor;
 use crate::types::list::Rule;
-use crate::types::record::Slot;
+use crate::types::record::{DocumentItem, Slot};
 use crate::types::sequence::Name;
-use crate::{Anchor, DocumentItem, Dot, Kind, ReplicaId, Value};
+use crate::{ReplicaId, Value};
 
 /// Stands for the writer in the ids of packed items.
 const PACKER: ReplicaId = ReplicaId::from_u128(u128::MAX);

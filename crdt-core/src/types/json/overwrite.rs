@@ -5,10 +5,13 @@ use alloc::vec::Vec;
 use super::array::packed_index;
 use super::shown::Shown;
 use super::sweep::remains_in;
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Path, Step};
 use crate::state::patch::Sweep;
-use crate::types::record::Slot;
+use crate::types::record::{DocumentMap, Slot};
 use crate::types::view::item;
-use crate::{DocumentMap, Dot, Kind, Path, Step, Value};
 
 /// A string, a number, a boolean or null in JSON.
 #[derive(Debug)]

@@ -16,9 +16,10 @@ use super::array::PACKED_MAX;
 use super::shown::{PIECE_BYTES, STRING_BYTES_MAX};
 pub(crate) use super::sweep::new_id as content_id;
 use super::tuple::numbers_of;
+use crate::Value;
 use crate::data::snapshot::Snapshot;
 use crate::state::rows::{RowWriter, Tag};
-use crate::{Fields, Value};
+use crate::value::Fields;
 
 /// Writes the tags and bodies of values. Its methods return `None` for data that only [`Snapshot::to_value`] can put in order.
 pub(crate) struct JsonRows<'w> {

@@ -18,9 +18,11 @@ use alloc::string::String;
 
 use super::array::packed_index;
 use super::tuple::longest_tuple;
-use crate::data::change::is_bare_tag;
-use crate::types::record::Slot;
-use crate::{DocumentList, DocumentMap, Dot, Kind, LwwRegister, Node, Step, Value};
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
+use crate::data::change::{Step, is_bare_tag};
+use crate::types::record::{DocumentList, DocumentMap, Slot};
+use crate::{LwwRegister, Node, Value};
 
 /// A longer string is stored in pieces of about so many bytes.
 pub(crate) const STRING_BYTES_MAX: usize = 480 << 10;

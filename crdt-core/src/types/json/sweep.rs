@@ -7,10 +7,12 @@
 use alloc::vec::Vec;
 
 use super::shown::{Container, could_be_json, parts};
+use crate::clock::dot::{Dot, DotRun};
+use crate::codec::Kind;
 use crate::collections::hash;
 use crate::state::patch::Sweep;
-use crate::types::record::Slot;
-use crate::{DocumentMap, Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value};
+use crate::types::record::{DocumentMap, Slot};
+use crate::{Node, ReplicaId, Timestamp, Value};
 
 /// On average, a write looks at so many stored keys of each object on its way. So remains stay a small part of an object.
 const KEYS_MEAN: usize = 16;

@@ -22,12 +22,13 @@
 use alloc::vec::Vec;
 
 use super::shown::{Container, parts};
+use crate::clock::dot::Dot;
 use crate::data::matching::TUPLE_MAX;
 use crate::data::snapshot::Snapshot;
 use crate::types::list::Rule;
-use crate::types::record::Slot;
+use crate::types::record::{DocumentList, Slot};
 use crate::types::sequence::Name;
-use crate::{DocumentList, Dot, LwwRegister, ReplicaId, Value};
+use crate::{LwwRegister, ReplicaId, Value};
 
 /// Stands for the writer in the fixed ids.
 const TUPLER: ReplicaId = ReplicaId::from_u128(u128::MAX - 2);

@@ -4,9 +4,11 @@
 //! also writes a *copy* of the number under its index, with the time of the tag. Such copies go with their tag.
 
 use super::shown::parts;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::state::query::{PackedItem, Removal};
 use crate::types::record::{NodeEntry, Slot};
-use crate::{DotSet, Kind, LwwRegister, Timestamp, Value};
+use crate::{LwwRegister, Timestamp, Value};
 
 /// Answers a [`Removal`] query at one place on the path of an entry. `slot` is what the state holds there.
 pub(super) fn answer(slot: Slot<'_, '_>, entry: &mut NodeEntry, removal: &mut Removal) {

@@ -20,10 +20,13 @@ use super::array::PACKED_MAX;
 use super::shown::{Shown, marker, parts};
 use super::sweep::{dot_of, owns};
 use super::tuple::{items_of_tuples, longest_tuple, tuple_len, winners_over_tuple};
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::nested::Nested as _;
-use crate::state::query::{Detail, Hidden, Query, Tag, Visibility};
-use crate::types::record::{NodeEntry, Slot};
-use crate::{DocumentMap, DotSet, Fields, Kind, LwwRegister, Node, Timestamp, Undoing, Value};
+use crate::state::query::{Detail, Hidden, Query, Tag, Undoing, Visibility};
+use crate::types::record::{DocumentMap, NodeEntry, Slot};
+use crate::value::Fields;
+use crate::{LwwRegister, Node, Timestamp, Value};
 
 /// The position of an entry relative to one place on its path.
 #[derive(Clone, Copy)]

@@ -19,15 +19,18 @@ use super::array::{packed_index, packed_name};
 use super::rows::JsonRows;
 use super::shown::{Container, STRING_BYTES_MAX, Shown, could_be_json, marker};
 use super::sweep::{add_dots, remains_in};
+use crate::clock::dot::Dot;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::data::change::Step;
 use crate::data::shape::Type;
 use crate::state::patch::{Op, UNFIT, Writing, Written};
 use crate::state::rows::{RowWriter, Rows, Tag, Times};
 use crate::types::list::ItemEntry;
-use crate::types::record::{NodeEntry, Slot};
+use crate::types::record::{DocumentList, DocumentMap, NodeEntry, Slot};
 use crate::types::sequence::Name;
 use crate::types::view::item;
-use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Kind, Step, Value};
+use crate::{Edit, EditError, Value};
 
 /// A step of a route. The first one is a key.
 #[derive(Clone)]

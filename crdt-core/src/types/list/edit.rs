@@ -13,10 +13,12 @@ use alloc::vec::Vec;
 use super::entry::{ItemEntry, What};
 use super::items::Items;
 use super::rule::Rule;
+use crate::clock::dot::{Dot, DotRun};
 use crate::collections::sort::Sort as _;
+use crate::state::store::{DotStore, Removable};
 use crate::types::sequence::{Branch, Name, Sequence};
 use crate::types::text::bounds;
-use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable};
+use crate::{Edit, EditError};
 
 impl<M: Removable> Edit<'_, Items<M>> {
     /// Removes a range of items, with all that this replica has seen in them.

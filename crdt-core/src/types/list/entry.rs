@@ -1,7 +1,8 @@
 //! What is written of an item.
 
+use crate::clock::dot::Dot;
+use crate::state::store::Place;
 use crate::types::sequence::{Branch, Name};
-use crate::{Dot, Place};
 
 /// An entry of a list: that an item was inserted, that it stays, that it was moved, or an entry of its data.
 #[derive(Clone, PartialEq, Debug)]

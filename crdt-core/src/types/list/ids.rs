@@ -10,11 +10,12 @@ use core::cell::Cell;
 
 use super::items::Items;
 use crate::clock::by_id;
+use crate::clock::dot::Dot;
 use crate::collections::hash;
 use crate::collections::keyed::Found;
 use crate::collections::small::HashTable;
+use crate::state::store::Removable;
 use crate::types::sequence::Point;
-use crate::{Dot, Removable};
 
 /// Up to so many items are compared one by one. Each value of a whole map is such a list.
 const SCANNED_MAX: usize = 4;

@@ -1,8 +1,9 @@
 //! Where items were moved to.
 
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
 use crate::collections::small::BTreeMap;
 use crate::types::sequence::Point;
-use crate::{Dot, ReplicaId};
 
 /// The moves that no later one has replaced. An item has several if replicas moved it at the same time; the one with the
 /// greatest dot counts.

@@ -12,10 +12,12 @@ use alloc::boxed::Box;
 use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::{Item, Items};
 use super::rule::Rule;
+use crate::Edit;
+use crate::clock::dot::DotRun;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times};
+use crate::state::store::{DotStore, Removable};
 use crate::types::sequence::{Branch, Name, NewElements, Sequence};
-use crate::{DotRun, DotStore, Edit, Removable};
 
 type Visit<'v, M> = &'v mut dyn FnMut(DotRun, <Items<M> as DotStore>::Place);
 

@@ -11,10 +11,13 @@ use alloc::vec::Vec;
 
 use super::entry::{ItemEntry, What};
 use super::items::Items;
+use crate::Edit;
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::state::query::{Near, Query, Removal, Reveal};
+use crate::state::store::{DotStore, Removable};
 use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
-use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable};
 
 /// The numbers are part of the format.
 #[derive(Clone, Copy, PartialEq, Eq)]

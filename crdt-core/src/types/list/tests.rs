@@ -9,13 +9,14 @@ use std::vec;
 
 use super::entry::What;
 use super::*;
+use crate::clock::dot::Dot;
 use crate::codec::DecodeLimits;
+use crate::data::change::Observed;
+use crate::state::store::DotStore as _;
+use crate::types::record::DocumentList;
 use crate::types::sequence::tests::{Chance, Step, nested, seeds, whole, written_out};
 use crate::types::sequence::{Branch, DEPTH_MAX};
-use crate::{
-    Causal, Counter, Delta, Document, DocumentList, Dot, DotStore as _, EditError, Merge, MvRegister, Observed, OrMap,
-    ReplicaId, Text, Writer,
-};
+use crate::{Causal, Counter, Delta, Document, EditError, Merge, MvRegister, OrMap, ReplicaId, Text, Writer};
 
 type Counts = List<Counter>;
 
@@ -95,10 +96,12 @@ fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) ->
 }
 
 /// Applies what changes tell of the items of a list, as `Observed::Index` says.
-fn follow(ids: &mut Vec<Dot>, changes: &[crate::Change]) {
+fn follow(ids: &mut Vec<Dot>, changes: &[crate::data::change::Change]) {
     let mut moves = Vec::new();
     for change in changes {
-        let [crate::Step::Item { id, index }] = change.path[..] else { unreachable!("the state is a list") };
+        let [crate::data::change::Step::Item { id, index }] = change.path[..] else {
+            unreachable!("the state is a list")
+        };
         let at = |observed: &Observed| if let Observed::Index(index) = observed { Some(*index) } else { None };
         if at(&change.before).or(at(&change.after)).is_some() {
             assert_eq!(index, at(&change.after));

@@ -15,11 +15,14 @@
 use super::entry::What;
 use super::items::Items;
 use super::rule::Rule;
+use crate::Value;
 use crate::state::query::{Bond, Detail, Hidden, Visibility};
+use crate::state::store::Removable;
+use crate::types::Anchor;
 use crate::types::json::array::packed_index;
 use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
-use crate::{Anchor, Fields, Removable, Value};
+use crate::value::Fields;
 
 impl<M: Removable> Items<M> {
     /// Returns how an entry depends on its item. A migration uses that to find the edits which would keep an item of a

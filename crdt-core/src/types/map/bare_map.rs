@@ -5,9 +5,10 @@ use core::ops::Deref;
 use alloc::vec::Vec;
 
 use super::GMap;
+use crate::Edit;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::state::store::store_around;
-use crate::{DotStore, Edit, Element, Removable};
+use crate::state::store::{DotStore, Removable, store_around};
+use crate::value::Element;
 
 /// A store with the bytes of an [`OrMap`](crate::OrMap), whose keys have no marks. An item of a list or a tree keeps its
 /// data in one, as the item itself says whether it exists.

@@ -17,16 +17,20 @@ use alloc::vec::Vec;
 
 use self::dated::{Dated, DatedPlace};
 use super::{BareMap, GMap};
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::dots_of;
 use crate::state::edit::fill::add_row_like;
-use crate::state::patch::Written;
-use crate::state::patch::{Op, Writing};
+use crate::state::patch::{Op, Writing, Written};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Removable};
 use crate::types::apply::element;
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, Removable, Timestamp, Undoing, Value};
+use crate::value::Element;
+use crate::{Edit, EditError, Timestamp, Value};
 
 /// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Touching a key extends its
 /// deadline, and undoes no concurrent edit or removal.
@@ -95,7 +99,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, Removable, 
 /// for each of them, and does not look at the others. A touch looks at the value's entries, writes one, and replaces the touches before it.
 ///
 /// **Encoded** it is an `OrMap<K, OrMap<u64, V>>`, whose inner keys are deadlines in milliseconds. A
-/// [`Document`](crate::Document), JavaScript, [plain data](crate::plain) and the path of a [`Change`](crate::Change) show it
+/// [`Document`](crate::Document), JavaScript, [plain data](crate::plain) and the path of a [`Change`](crate::changes::Change) show it
 /// in that form, with the expired keys that nobody has removed yet. A touch lies under its negated deadline, with a copy of one
 /// entry of the value, which no read of this type shows.
 ///
@@ -410,7 +414,7 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         GMap::<K, Dated<V>>::check_readable(entry, is_in_struct)
     }
 

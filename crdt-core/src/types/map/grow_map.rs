@@ -9,14 +9,19 @@ use core::hash::Hash;
 
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::bytes::read_store;
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
-use crate::types::counter::Rights;
+use crate::state::store::DotStore;
+use crate::types::counter::{BoundedCounter, Rights};
 use crate::types::twins::Twins;
-use crate::{BoundedCounter, Dot, DotRun, DotSet, DotStore, Edit, Element, Timestamp, Undoing};
+use crate::value::Element;
+use crate::{Edit, Timestamp};
 
 /// A map whose keys cannot be removed, so that its values may be of any data type: also counters that never fall below
 /// zero, and other types that an [`OrMap`](crate::OrMap) cannot hold.
@@ -219,7 +224,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         &mut self,
         (key, way): &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         self.add_under(key.clone(), |slot, value| {
@@ -239,7 +244,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     }
 
     #[inline]
-    fn check_readable((key, entry): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable((key, entry): &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         key.check_readable(is_in_struct)?;
         V::check_readable(entry, is_in_struct)
     }

@@ -7,17 +7,19 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
-use crate::collections::small::SmallVec;
-use crate::collections::small::{Large, large};
+use crate::collections::small::{Large, SmallVec, large};
 use crate::data::change::{Observed, Path, Step};
-use crate::state::query::Hidden;
+use crate::state::query::{Hidden, Undoing};
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Removable};
 use crate::types::siblings;
-use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing};
+use crate::value::Element;
+use crate::{Edit, Timestamp};
 
 /// A map in which the last write wins, separately for each key. Removing a key counts as a write.
 ///
@@ -207,7 +209,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     }
 
     #[inline]
-    fn check_readable((key, _, value): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable((key, _, value): &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         key.check_readable(is_in_struct)?;
         value.check_readable(is_in_struct)
     }

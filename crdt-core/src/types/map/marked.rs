@@ -5,10 +5,15 @@
 use alloc::boxed::Box;
 use alloc::string::String;
 
+use crate::clock::dot::DotRun;
+use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
+use crate::data::change::Observed;
 use crate::state::marks::{Event, KeyMark};
-use crate::state::query::{Detail, Hidden, Query};
+use crate::state::query::{Detail, Hidden, Query, Undoing};
+use crate::state::store::DotStore;
 use crate::types::record::NodeEntry;
-use crate::{Document, DotRun, DotSet, DotStore, Edit, Kind, Observed, Undoing};
+use crate::{Document, Edit};
 
 /// The state of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -173,7 +178,7 @@ impl<S: MarkedKeys> Edit<'_, S> {
         add_dots_of_key(self.view(), key, kind, &mut data);
         data.subtract(&marks);
         for (replica, first, last) in data.runs().chain(marks.runs()) {
-            self.retire_hidden(DotRun::known(crate::Dot::known(replica, first), last - first + 1));
+            self.retire_hidden(DotRun::known(crate::clock::dot::Dot::known(replica, first), last - first + 1));
         }
     }
 }

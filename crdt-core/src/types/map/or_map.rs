@@ -13,13 +13,15 @@ use alloc::vec::Vec;
 use self::value::Marked;
 pub use self::value::MarkedEntry;
 use super::GMap;
+use crate::Edit;
 use crate::state::edit::dots_of;
-use crate::{DotStore, Edit, Element, Removable};
+use crate::state::store::{DotStore, Removable};
+use crate::value::Element;
 
 /// A map whose values are data types, such as structs, texts, counters or other maps.
 ///
 /// The key of a **struct, a text or a container** exists from its creation to its removal, even while its value is empty.
-/// A removal wins over a concurrent edit, which is then hidden, and reported as a [conflict](crate::Conflict).
+/// A removal wins over a concurrent edit, which is then hidden, and reported as a [conflict](crate::conflicts::Conflict).
 ///
 /// The key of a **counter, a set, a flag or a register** exists as long as that holds something. A removal takes what it
 /// has seen, and a concurrent edit stays.
@@ -74,7 +76,7 @@ use crate::{DotStore, Edit, Element, Removable};
 /// **Source.** Almeida et al. 2018, section 7.4.3, and the observed-remove map of Riak. Here the values are made of
 /// dots as well, as in section 7.3 there: so a removal removes exactly what it has seen. The two flags are our own addition.
 ///
-/// **Choose** [`LwwMap`](crate::LwwMap) if the last write should win, [`GMap`] if no key is ever removed and the values
+/// **Choose** [`LwwMap`](crate::types::map::LwwMap) if the last write should win, [`GMap`] if no key is ever removed and the values
 /// are of a type that this map cannot hold, and a struct made by [`fields!`](crate::fields) if the keys are known when the
 /// program is written.
 #[derive(Clone)]
@@ -167,7 +169,7 @@ impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
     {
         let is_meant =
             |stored: &crate::Value| K::from_any_spelling(stored).is_some_and(|stored| stored.borrow() == key);
-        self.retire_unfit_under(&|step| matches!(step, crate::Step::Key(stored) if is_meant(stored)));
+        self.retire_unfit_under(&|step| matches!(step, crate::data::change::Step::Key(stored) if is_meant(stored)));
 
         let Some(values) = self.view().map(|map| &map.values.values) else { return 0 };
         let Some((key, marked)) = values.slot(key).map(|slot| values.at(slot)) else { return 0 };

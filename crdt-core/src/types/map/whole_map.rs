@@ -12,13 +12,17 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::GMap;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::patch::Written;
+use crate::state::query::Undoing;
 use crate::state::rows::{RowReader, Rows, Times};
+use crate::state::store::{DotStore, Removable};
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
-use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
+use crate::value::Element;
+use crate::{Edit, List};
 
 /// A map for data that was stored with this type. Use an [`OrMap`](crate::OrMap) for new fields.
 ///
@@ -136,7 +140,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     pub fn insert(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
         let key = key.into();
         self.sweep(WholeMap::add_remains);
-        self.retire_unfit(|| Some(crate::Step::Key(key.to_value())), false);
+        self.retire_unfit(|| Some(crate::data::change::Step::Key(key.to_value())), false);
         let name = self.values(key.clone()).overwrite_value();
         self.value(key, name)
     }
@@ -154,7 +158,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         let is_there = self.view().is_some_and(|map| map.contains_key(&key));
         if is_there {
             self.sweep(WholeMap::add_remains);
-            self.retire_unfit(|| Some(crate::Step::Key(key.to_value())), false);
+            self.retire_unfit(|| Some(crate::data::change::Step::Key(key.to_value())), false);
             self.values(key).remove(..);
         }
         is_there
@@ -232,7 +236,7 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
         &mut self,
         way: &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         let is_grafted = self.keys.graft_store(way, depth, built, visit);
@@ -250,7 +254,7 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         Keys::<K, V>::check_readable(entry, is_in_struct)
     }
 

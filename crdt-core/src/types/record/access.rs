@@ -8,6 +8,7 @@ use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
 use super::node::{Node, NodeEntry};
 use crate::codec::Kind;
+use crate::state::store::DotStore;
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
 use crate::types::flag::{DwFlag, EwFlag};
 use crate::types::map::LwwMap;
@@ -15,7 +16,7 @@ use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
 use crate::types::tree::DocumentTree;
-use crate::{DotStore, Edit, RichText, Value};
+use crate::{Edit, RichText, Value};
 
 impl<K: Name> Edit<'_, Nodes<K>> {
     /// Returns a cursor for the data of a kind under a name. It creates a missing key whose value has marks.

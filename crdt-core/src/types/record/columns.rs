@@ -10,9 +10,9 @@ use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::DotStore;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::sort::Sort as _;
+use crate::state::store::DotStore;
 
 fn is_sparse(fields: usize, structs: usize) -> bool {
     fields.min(structs) > 256
@@ -88,7 +88,7 @@ impl<'s> Columns<'s> {
 }
 
 /// Reads one field: its name, its kind, and the places of the structs that have it.
-pub type TakeField<'t, 'b> = dyn FnMut(&str, Kind, &[usize], &mut Decoder<'b>) -> Result<(), DecodeError> + 't;
+pub(crate) type TakeField<'t, 'b> = dyn FnMut(&str, Kind, &[usize], &mut Decoder<'b>) -> Result<(), DecodeError> + 't;
 
 /// Reads the fields of `count` structs; `take` gets each field's name and kind and the structs that have it, and reads
 /// that many stores.

@@ -1,6 +1,6 @@
 //! Structs whose fields are data types.
 
-use crate::{DotStore, Removable};
+use crate::state::store::{DotStore, Removable};
 
 /// Declares a struct whose fields are data types. The struct is a data type itself: it can live in a
 /// [`Causal`](crate::Causal), and be the value of an [`OrMap`](crate::OrMap) if each of its fields can.
@@ -86,7 +86,7 @@ macro_rules! fields {
             __unknown: $crate::Document,
         }
 
-        $crate::fields!(@store $name, __unknown, $($(#[$field_meta])* $field ($crate::types::record::field_name(::core::stringify!($field))): $store),*);
+        $crate::fields!(@store $name, __unknown, $($(#[$field_meta])* $field ($crate::internal::field_name(::core::stringify!($field))): $store),*);
 
         #[allow(clippy::all)]
         const _: () = {
@@ -101,7 +101,7 @@ macro_rules! fields {
             impl ::core::fmt::Debug for $name {
                 fn fmt(&self, f: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
                     let mut f = f.debug_struct(::core::stringify!($name));
-                    $(f.field($crate::types::record::field_name(::core::stringify!($field)), &self.$field);)*
+                    $(f.field($crate::internal::field_name(::core::stringify!($field)), &self.$field);)*
                     if !self.__unknown.is_empty() {
                         f.field("unknown", &self.__unknown);
                     }
@@ -121,25 +121,25 @@ macro_rules! fields {
 
             #[derive(Clone, PartialEq, Debug)]
             pub enum Entry {
-                $($field(<$store as $crate::DotStore>::Entry),)*
-                __unknown(<$crate::Document as $crate::DotStore>::Entry),
-                __converted($crate::types::record::Boxed<(Entry, $crate::types::record::Original)>),
-                __unfit($crate::types::record::Boxed<$crate::types::record::Original>),
+                $($field(<$store as $crate::dot_store::DotStore>::Entry),)*
+                __unknown(<$crate::Document as $crate::dot_store::DotStore>::Entry),
+                __converted($crate::internal::Box<(Entry, $crate::internal::Original)>),
+                __unfit($crate::internal::Box<$crate::internal::Original>),
             }
 
             #[derive(Clone, PartialEq)]
             pub enum Place {
-                $($field(<$store as $crate::DotStore>::Place),)*
-                __unknown(<$crate::Document as $crate::DotStore>::Place),
+                $($field(<$store as $crate::dot_store::DotStore>::Place),)*
+                __unknown(<$crate::Document as $crate::dot_store::DotStore>::Place),
                 // The counter of its dot, so that neighbours are not taken for a run.
                 __unfit(u32),
             }
 
-            impl $crate::Place for Place {
+            impl $crate::dot_store::Place for Place {
                 const AXES: u8 = {
                     let mut most = 0;
                     $(
-                        let axes = <<$store as $crate::DotStore>::Place as $crate::Place>::AXES;
+                        let axes = <<$store as $crate::dot_store::DotStore>::Place as $crate::dot_store::Place>::AXES;
                         most = if axes > most { axes } else { most };
                     )*
                     most
@@ -147,16 +147,16 @@ macro_rules! fields {
 
                 fn along(&self, axis: u8, steps: u32) -> Self {
                     match self {
-                        $(Place::$field(place) => Place::$field($crate::Place::along(place, axis, steps)),)*
-                        Place::__unknown(place) => Place::__unknown($crate::Place::along(place, axis, steps)),
+                        $(Place::$field(place) => Place::$field($crate::dot_store::Place::along(place, axis, steps)),)*
+                        Place::__unknown(place) => Place::__unknown($crate::dot_store::Place::along(place, axis, steps)),
                         Place::__unfit(counter) => Place::__unfit(*counter),
                     }
                 }
 
                 fn is_move(&self) -> bool {
                     match self {
-                        $(Place::$field(place) => $crate::Place::is_move(place),)*
-                        Place::__unknown(place) => $crate::Place::is_move(place),
+                        $(Place::$field(place) => $crate::dot_store::Place::is_move(place),)*
+                        Place::__unknown(place) => $crate::dot_store::Place::is_move(place),
                         Place::__unfit(_) => false,
                     }
                 }
@@ -179,9 +179,9 @@ macro_rules! fields {
             impl<'a> Cursor<'a> {
                 $(
                     $(#[$field_meta])*
-                    pub fn $field(&mut self) -> <$store as $crate::DotStore>::Cursor<'_> {
+                    pub fn $field(&mut self) -> <$store as $crate::dot_store::DotStore>::Cursor<'_> {
                         ::core::convert::From::from(self.0.inside(
-                            $crate::types::record::FieldName($stored),
+                            $crate::internal::FieldName($stored),
                             |store: &$name, _| ::core::option::Option::Some(&store.$field),
                             |_, entry| Entry::$field(entry),
                         ))
@@ -199,70 +199,70 @@ macro_rules! fields {
                 )*
             }
 
-            impl $crate::DotStore for $name {
+            impl $crate::dot_store::DotStore for $name {
                 type Entry = Entry;
                 type Place = Place;
                 type Cursor<'a> = Cursor<'a>;
 
-                const KIND: $crate::Kind = $crate::Kind::Record;
-                const HAS_RED: bool = false $(|| <$store as $crate::DotStore>::HAS_RED)*;
+                const KIND: $crate::codec::Kind = $crate::codec::Kind::Record;
+                const HAS_RED: bool = false $(|| <$store as $crate::dot_store::DotStore>::HAS_RED)*;
 
                 fn is_red(entry: &Entry) -> bool {
                     match entry {
-                        $(Entry::$field(entry) => <$store as $crate::DotStore>::is_red(entry),)*
+                        $(Entry::$field(entry) => <$store as $crate::dot_store::DotStore>::is_red(entry),)*
                         Entry::__unknown(_) => false,
-                        Entry::__converted(both) => <Self as $crate::DotStore>::is_red(&both.0),
+                        Entry::__converted(both) => <Self as $crate::dot_store::DotStore>::is_red(&both.0),
                         Entry::__unfit(original) => original.is_red,
                     }
                 }
 
                 fn plain_shape() -> $crate::plain::Shape {
-                    $crate::plain::Shape::record($crate::codec::StoreVec::from([
-                        $((::core::convert::From::from($stored), <$store as $crate::DotStore>::plain_shape()),)*
+                    $crate::plain::Shape::record($crate::internal::Vec::from([
+                        $((::core::convert::From::from($stored), <$store as $crate::dot_store::DotStore>::plain_shape()),)*
                     ]))
                 }
 
                 fn write_plain(
                     edit: &mut $crate::Edit<'_, Self>,
-                    at: $crate::plain::Writing<'_>,
-                ) -> ::core::result::Result<::core::option::Option<$crate::Dot>, $crate::EditError> {
-                    $(if let ::core::option::Option::Some(at) = at.in_field($stored, <$store as $crate::DotStore>::KIND) {
+                    at: $crate::internal::Writing<'_>,
+                ) -> ::core::result::Result<::core::option::Option<$crate::clocks::Dot>, $crate::EditError> {
+                    $(if let ::core::option::Option::Some(at) = at.in_field($stored, <$store as $crate::dot_store::DotStore>::KIND) {
                         let mut field = edit.inside(
-                            $crate::types::record::FieldName($stored),
+                            $crate::internal::FieldName($stored),
                             |store: &$name, _| ::core::option::Option::Some(&store.$field),
                             |_, entry| Entry::$field(entry),
                         );
-                        return <$store as $crate::DotStore>::write_plain(&mut field, at);
+                        return <$store as $crate::dot_store::DotStore>::write_plain(&mut field, at);
                     })*
                     let mut unknown = edit.inside(
                         (),
                         |store: &$name, ()| ::core::option::Option::Some(&store.$unknown),
                         |(), entry| Entry::__unknown(entry),
                     );
-                    <$crate::Document as $crate::DotStore>::write_plain(&mut unknown, at)
+                    <$crate::Document as $crate::dot_store::DotStore>::write_plain(&mut unknown, at)
                 }
 
                 fn with_seed(seed: u64) -> Self {
                     Self {
-                        $($field: <$store as $crate::DotStore>::with_seed(seed),)*
-                        $unknown: <$crate::Document as $crate::DotStore>::with_seed(seed),
+                        $($field: <$store as $crate::dot_store::DotStore>::with_seed(seed),)*
+                        $unknown: <$crate::Document as $crate::dot_store::DotStore>::with_seed(seed),
                     }
                 }
 
                 fn is_bottom(&self) -> bool {
-                    $($crate::DotStore::is_bottom(&self.$field) &&)* $crate::DotStore::is_bottom(&self.$unknown) && !self.$unknown.has_originals()
+                    $($crate::dot_store::DotStore::is_bottom(&self.$field) &&)* $crate::dot_store::DotStore::is_bottom(&self.$unknown) && !self.$unknown.has_originals()
                 }
 
-                fn graft(&mut self, dot: $crate::Dot, entry: Entry) -> Place {
+                fn graft(&mut self, dot: $crate::clocks::Dot, entry: Entry) -> Place {
                     match entry {
-                        $(Entry::$field(entry) => Place::$field($crate::DotStore::graft(&mut self.$field, dot, entry)),)*
+                        $(Entry::$field(entry) => Place::$field($crate::dot_store::DotStore::graft(&mut self.$field, dot, entry)),)*
                         Entry::__unknown(entry) => {
-                            Place::__unknown($crate::DotStore::graft(&mut self.$unknown, dot, entry))
+                            Place::__unknown($crate::dot_store::DotStore::graft(&mut self.$unknown, dot, entry))
                         }
                         Entry::__converted(both) => {
                             let (entry, original) = *both;
                             self.$unknown.put_original(dot, original);
-                            $crate::DotStore::graft(self, dot, entry)
+                            $crate::dot_store::DotStore::graft(self, dot, entry)
                         }
                         Entry::__unfit(original) => {
                             self.$unknown.put_original(dot, *original);
@@ -271,14 +271,14 @@ macro_rules! fields {
                     }
                 }
 
-                fn graft_from(&mut self, dots: $crate::DotRun, from: &Self, place: &Place) -> Place {
+                fn graft_from(&mut self, dots: $crate::clocks::DotRun, from: &Self, place: &Place) -> Place {
                     self.$unknown.copy_originals(dots, &from.$unknown);
                     match place {
                         Place::__unfit(counter) => Place::__unfit(*counter),
                         $(Place::$field(place) => {
-                            Place::$field($crate::DotStore::graft_from(&mut self.$field, dots, &from.$field, place))
+                            Place::$field($crate::dot_store::DotStore::graft_from(&mut self.$field, dots, &from.$field, place))
                         })*
-                        Place::__unknown(place) => Place::__unknown($crate::DotStore::graft_from(
+                        Place::__unknown(place) => Place::__unknown($crate::dot_store::DotStore::graft_from(
                             &mut self.$unknown,
                             dots,
                             &from.$unknown,
@@ -289,15 +289,15 @@ macro_rules! fields {
 
                 fn add_row(
                     &mut self,
-                    row: &mut $crate::plain::RowReader<'_>,
+                    row: &mut $crate::internal::RowReader<'_>,
                     _: ::core::option::Option<&Entry>,
-                    visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place),
+                    visit: &mut dyn ::core::ops::FnMut($crate::clocks::DotRun, Place),
                 ) -> ::core::option::Option<()> {
                     while row.has_more() {
                         let field = row.field()?;
-                        $(if field.0 == $stored && field.1 == <$store as $crate::DotStore>::KIND {
+                        $(if field.0 == $stored && field.1 == <$store as $crate::dot_store::DotStore>::KIND {
                             let visit = &mut |dots, place| visit(dots, Place::$field(place));
-                            $crate::DotStore::add_row(&mut self.$field, row, ::core::option::Option::None, visit)?;
+                            $crate::dot_store::DotStore::add_row(&mut self.$field, row, ::core::option::Option::None, visit)?;
                             continue;
                         })*
                         self.$unknown.add_field(field, row, &mut |dots, place| visit(dots, Place::__unknown(place)))?;
@@ -309,29 +309,29 @@ macro_rules! fields {
                     &mut self,
                     way: &Entry,
                     depth: usize,
-                    built: &mut $crate::Built<'_>,
-                    visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place),
+                    built: &mut $crate::internal::Built<'_>,
+                    visit: &mut dyn ::core::ops::FnMut($crate::clocks::DotRun, Place),
                 ) -> bool {
                     match way {
                         $(Entry::$field(way) => {
                             built.graft_inside(&mut self.$field, way, depth, &mut |dots, place| visit(dots, Place::$field(place)))
                         })*
                         Entry::__unknown(way) => {
-                            $crate::DotStore::graft_store(&mut self.$unknown, way, depth, built, &mut |dots, place| visit(dots, Place::__unknown(place)))
+                            $crate::dot_store::DotStore::graft_store(&mut self.$unknown, way, depth, built, &mut |dots, place| visit(dots, Place::__unknown(place)))
                         }
                         Entry::__converted(_) | Entry::__unfit(_) => false,
                     }
                 }
 
-                fn kinds_of(entry: &Entry, kinds: &mut $crate::codec::StoreVec<$crate::Kind>) {
+                fn kinds_of(entry: &Entry, kinds: &mut $crate::internal::Vec<$crate::codec::Kind>) {
                     match entry {
                         $(Entry::$field(entry) => {
-                            kinds.push($crate::Kind::Record);
-                            <$store as $crate::DotStore>::kinds_of(entry, kinds);
+                            kinds.push($crate::codec::Kind::Record);
+                            <$store as $crate::dot_store::DotStore>::kinds_of(entry, kinds);
                         })*
-                        Entry::__unknown(entry) => <$crate::Document as $crate::DotStore>::kinds_of(entry, kinds),
-                        Entry::__converted(both) => <Self as $crate::DotStore>::kinds_of(&both.0, kinds),
-                        Entry::__unfit(original) => <$crate::Document as $crate::DotStore>::kinds_of(&original.untyped(), kinds),
+                        Entry::__unknown(entry) => <$crate::Document as $crate::dot_store::DotStore>::kinds_of(entry, kinds),
+                        Entry::__converted(both) => <Self as $crate::dot_store::DotStore>::kinds_of(&both.0, kinds),
+                        Entry::__unfit(original) => <$crate::Document as $crate::dot_store::DotStore>::kinds_of(&original.untyped(), kinds),
                     }
                 }
 
@@ -339,38 +339,38 @@ macro_rules! fields {
                     let below = levels.checked_sub(1)?;
                     match entry {
                         $(Entry::$field(entry) => {
-                            let name = <Self as $crate::DotStore>::STORE_WEIGHT + $stored.len();
-                            ::core::option::Option::Some(name + <$store as $crate::DotStore>::weigh(entry, below)?)
+                            let name = <Self as $crate::dot_store::DotStore>::STORE_WEIGHT + $stored.len();
+                            ::core::option::Option::Some(name + <$store as $crate::dot_store::DotStore>::weigh(entry, below)?)
                         })*
                         // Unknown fields lie beside the known ones, not below them.
-                        Entry::__unknown(entry) => <$crate::Document as $crate::DotStore>::weigh(entry, levels),
-                        Entry::__converted(both) => <$crate::Document as $crate::DotStore>::weigh(&both.1.untyped(), levels),
-                        Entry::__unfit(original) => <$crate::Document as $crate::DotStore>::weigh(&original.untyped(), levels),
+                        Entry::__unknown(entry) => <$crate::Document as $crate::dot_store::DotStore>::weigh(entry, levels),
+                        Entry::__converted(both) => <$crate::Document as $crate::dot_store::DotStore>::weigh(&both.1.untyped(), levels),
+                        Entry::__unfit(original) => <$crate::Document as $crate::dot_store::DotStore>::weigh(&original.untyped(), levels),
                     }
                 }
 
                 #[inline]
-                fn check_readable(entry: &Entry, _: bool) -> ::core::result::Result<(), $crate::Unreadable> {
+                fn check_readable(entry: &Entry, _: bool) -> ::core::result::Result<(), $crate::values::Unreadable> {
                     match entry {
-                        $(Entry::$field(entry) => <$store as $crate::DotStore>::check_readable(entry, true),)*
+                        $(Entry::$field(entry) => <$store as $crate::dot_store::DotStore>::check_readable(entry, true),)*
                         // These are encoded as their writers wrote them.
                         Entry::__unknown(_) | Entry::__converted(_) | Entry::__unfit(_) => ::core::result::Result::Ok(()),
                     }
                 }
 
-                fn prune(&mut self, dot: $crate::Dot, place: &Place) {
+                fn prune(&mut self, dot: $crate::clocks::Dot, place: &Place) {
                     match place {
-                        $(Place::$field(place) => $crate::DotStore::prune(&mut self.$field, dot, place),)*
-                        Place::__unknown(place) => $crate::DotStore::prune(&mut self.$unknown, dot, place),
+                        $(Place::$field(place) => $crate::dot_store::DotStore::prune(&mut self.$field, dot, place),)*
+                        Place::__unknown(place) => $crate::dot_store::DotStore::prune(&mut self.$unknown, dot, place),
                         Place::__unfit(_) => {}
                     }
                     self.$unknown.remove_originals(::core::convert::From::from(dot));
                 }
 
-                fn prune_run(&mut self, dots: $crate::DotRun, place: &Place) {
+                fn prune_run(&mut self, dots: $crate::clocks::DotRun, place: &Place) {
                     match place {
-                        $(Place::$field(place) => $crate::DotStore::prune_run(&mut self.$field, dots, place),)*
-                        Place::__unknown(place) => $crate::DotStore::prune_run(&mut self.$unknown, dots, place),
+                        $(Place::$field(place) => $crate::dot_store::DotStore::prune_run(&mut self.$field, dots, place),)*
+                        Place::__unknown(place) => $crate::dot_store::DotStore::prune_run(&mut self.$unknown, dots, place),
                         Place::__unfit(_) => {}
                     }
                     self.$unknown.remove_originals(dots);
@@ -378,35 +378,35 @@ macro_rules! fields {
 
                 fn span(entry: &Entry) -> u64 {
                     match entry {
-                        $(Entry::$field(entry) => <$store as $crate::DotStore>::span(entry),)*
-                        Entry::__unknown(entry) => <$crate::Document as $crate::DotStore>::span(entry),
+                        $(Entry::$field(entry) => <$store as $crate::dot_store::DotStore>::span(entry),)*
+                        Entry::__unknown(entry) => <$crate::Document as $crate::dot_store::DotStore>::span(entry),
                         Entry::__converted(_) | Entry::__unfit(_) => 1,
                     }
                 }
 
-                fn take_back(&mut self, dots: $crate::DotRun, place: &Place) {
+                fn take_back(&mut self, dots: $crate::clocks::DotRun, place: &Place) {
                     match place {
-                        $(Place::$field(place) => $crate::DotStore::take_back(&mut self.$field, dots, place),)*
-                        Place::__unknown(place) => $crate::DotStore::take_back(&mut self.$unknown, dots, place),
+                        $(Place::$field(place) => $crate::dot_store::DotStore::take_back(&mut self.$field, dots, place),)*
+                        Place::__unknown(place) => $crate::dot_store::DotStore::take_back(&mut self.$unknown, dots, place),
                         Place::__unfit(_) => {}
                     }
                     self.$unknown.remove_originals(dots);
                 }
 
                 fn forget_removed(&mut self) {
-                    $($crate::DotStore::forget_removed(&mut self.$field);)*
-                    $crate::DotStore::forget_removed(&mut self.$unknown);
+                    $($crate::dot_store::DotStore::forget_removed(&mut self.$field);)*
+                    $crate::dot_store::DotStore::forget_removed(&mut self.$unknown);
                 }
 
                 fn locate(
                     &self,
-                    dots: $crate::DotRun,
+                    dots: $crate::clocks::DotRun,
                     place: &Place,
-                    visit: &mut dyn ::core::ops::FnMut($crate::Extent, $crate::Extent, &::core::primitive::str),
+                    visit: &mut dyn ::core::ops::FnMut($crate::changes::Extent, $crate::changes::Extent, &::core::primitive::str),
                 ) {
                     match place {
-                        $(Place::$field(place) => $crate::DotStore::locate(&self.$field, dots, place, visit),)*
-                        Place::__unknown(place) => $crate::DotStore::locate(&self.$unknown, dots, place, visit),
+                        $(Place::$field(place) => $crate::dot_store::DotStore::locate(&self.$field, dots, place, visit),)*
+                        Place::__unknown(place) => $crate::dot_store::DotStore::locate(&self.$unknown, dots, place, visit),
                         Place::__unfit(_) => {}
                     }
                 }
@@ -414,18 +414,18 @@ macro_rules! fields {
                 fn rights_at<'s, 'e>(
                     &'s self,
                     entry: &'e mut Entry,
-                ) -> ::core::option::Option<(&'s $crate::BoundedCounter, &'e mut $crate::types::counter::Rights)> {
+                ) -> ::core::option::Option<(&'s $crate::types::counter::BoundedCounter, &'e mut $crate::internal::Rights)> {
                     match entry {
-                        $(Entry::$field(entry) => $crate::DotStore::rights_at(&self.$field, entry),)*
-                        Entry::__unknown(entry) => $crate::DotStore::rights_at(&self.$unknown, entry),
+                        $(Entry::$field(entry) => $crate::dot_store::DotStore::rights_at(&self.$field, entry),)*
+                        Entry::__unknown(entry) => $crate::dot_store::DotStore::rights_at(&self.$unknown, entry),
                         Entry::__converted(_) | Entry::__unfit(_) => ::core::option::Option::None,
                     }
                 }
 
-                const HAS_DEADLINES: bool = false $(|| <$store as $crate::DotStore>::HAS_DEADLINES)*;
+                const HAS_DEADLINES: bool = false $(|| <$store as $crate::dot_store::DotStore>::HAS_DEADLINES)*;
 
-                fn find_expired(&self, _now: $crate::Timestamp, _keys_left: &mut usize, _dots: &mut $crate::DotSet) {
-                    $($crate::DotStore::find_expired(&self.$field, _now, _keys_left, _dots);)*
+                fn find_expired(&self, _now: $crate::Timestamp, _keys_left: &mut usize, _dots: &mut $crate::clocks::DotSet) {
+                    $($crate::dot_store::DotStore::find_expired(&self.$field, _now, _keys_left, _dots);)*
                 }
 
                 fn untyped(&self) -> ::core::option::Option<&$crate::Document> {
@@ -434,13 +434,13 @@ macro_rules! fields {
 
                 const HOLDS_MARKS: bool = true;
 
-                fn mark_entry(mark: $crate::types::record::KeyMark) -> ::core::option::Option<Entry> {
+                fn mark_entry(mark: $crate::internal::KeyMark) -> ::core::option::Option<Entry> {
                     ::core::option::Option::Some(Entry::__unknown(mark.field()))
                 }
 
-                fn as_mark(entry: &Entry) -> ::core::option::Option<$crate::types::record::KeyMark> {
+                fn as_mark(entry: &Entry) -> ::core::option::Option<$crate::internal::KeyMark> {
                     match entry {
-                        Entry::__unknown(field) => $crate::types::record::KeyMark::of_entry(field),
+                        Entry::__unknown(field) => $crate::internal::KeyMark::of_entry(field),
                         _ => ::core::option::Option::None,
                     }
                 }
@@ -449,31 +449,31 @@ macro_rules! fields {
                     entry: &mut Entry,
                     now: ::core::option::Option<&Self>,
                     removed: ::core::option::Option<&Self>,
-                    undoing: &mut $crate::Undoing,
+                    undoing: &mut $crate::dot_store::Undoing,
                 ) {
                     match entry {
                         $(Entry::$field(entry) => {
                             let (now, removed) = (now.map(|all| &all.$field), removed.map(|all| &all.$field));
-                            <$store as $crate::DotStore>::undo(entry, now, removed, undoing);
+                            <$store as $crate::dot_store::DotStore>::undo(entry, now, removed, undoing);
                         })*
                         Entry::__unknown(entry) => {
                             let (now, removed) = (now.map(|all| &all.$unknown), removed.map(|all| &all.$unknown));
-                            <$crate::Document as $crate::DotStore>::undo(entry, now, removed, undoing);
+                            <$crate::Document as $crate::dot_store::DotStore>::undo(entry, now, removed, undoing);
                         }
                         Entry::__converted(both) => {
                             both.1.undo(undoing);
-                            <Self as $crate::DotStore>::undo(&mut both.0, now, removed, undoing);
+                            <Self as $crate::dot_store::DotStore>::undo(&mut both.0, now, removed, undoing);
                             both.1.follow_mark(undoing);
                         }
                         Entry::__unfit(original) => original.undo(undoing),
                     }
                 }
 
-                fn entry(&self, dot: $crate::Dot, place: &Place) -> Entry {
+                fn entry(&self, dot: $crate::clocks::Dot, place: &Place) -> Entry {
                     let entry = match place {
-                        $(Place::$field(place) => Entry::$field($crate::DotStore::entry(&self.$field, dot, place)),)*
+                        $(Place::$field(place) => Entry::$field($crate::dot_store::DotStore::entry(&self.$field, dot, place)),)*
                         Place::__unknown(place) => {
-                            Entry::__unknown($crate::DotStore::entry(&self.$unknown, dot, place))
+                            Entry::__unknown($crate::dot_store::DotStore::entry(&self.$unknown, dot, place))
                         }
                         Place::__unfit(_) => {
                             return Entry::__unfit(::core::convert::From::from(self.$unknown.original(dot).expect("it has a place")));
@@ -485,27 +485,27 @@ macro_rules! fields {
                     }
                 }
 
-                fn visit(&self, visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place)) {
-                    $($crate::DotStore::visit(&self.$field, &mut |dots, place| visit(dots, Place::$field(place)));)*
-                    $crate::DotStore::visit(&self.$unknown, &mut |dots, place| visit(dots, Place::__unknown(place)));
+                fn visit(&self, visit: &mut dyn ::core::ops::FnMut($crate::clocks::DotRun, Place)) {
+                    $($crate::dot_store::DotStore::visit(&self.$field, &mut |dots, place| visit(dots, Place::$field(place)));)*
+                    $crate::dot_store::DotStore::visit(&self.$unknown, &mut |dots, place| visit(dots, Place::__unknown(place)));
                     self.$unknown.visit_unfit(&mut |dot| visit(::core::convert::From::from(dot), Place::__unfit(dot.counter() as u32)));
                 }
 
-                fn observe(&self, entry: &Entry, path: &mut $crate::Path) -> $crate::Observed {
+                fn observe(&self, entry: &Entry, path: &mut $crate::changes::Path) -> $crate::changes::Observed {
                     match entry {
                         $(Entry::$field(entry) => {
-                            path.push($crate::Step::Field(::core::convert::From::from($stored)));
-                            $crate::DotStore::observe(&self.$field, entry, path)
+                            path.push($crate::changes::Step::Field(::core::convert::From::from($stored)));
+                            $crate::dot_store::DotStore::observe(&self.$field, entry, path)
                         })*
-                        Entry::__unknown(entry) => $crate::DotStore::observe(&self.$unknown, entry, path),
-                        Entry::__converted(both) => $crate::DotStore::observe(self, &both.0, path),
+                        Entry::__unknown(entry) => $crate::dot_store::DotStore::observe(&self.$unknown, entry, path),
+                        Entry::__converted(both) => $crate::dot_store::DotStore::observe(self, &both.0, path),
                         Entry::__unfit(original) => original.observe(path),
                     }
                 }
 
                 fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
-                    let mut columns = $crate::types::record::Columns::new(stores.len());
-                    let unknown: $crate::codec::StoreVec<&$crate::Document> = stores.iter().map(|store| &store.$unknown).collect();
+                    let mut columns = $crate::internal::Columns::new(stores.len());
+                    let unknown: $crate::internal::Vec<&$crate::Document> = stores.iter().map(|store| &store.$unknown).collect();
                     $(columns.typed_field($stored, stores.iter().map(|store| &store.$field), &unknown);)*
                     $crate::Document::add_columns(&unknown, &mut columns);
                     columns.write(to);
@@ -514,13 +514,13 @@ macro_rules! fields {
                 fn decode_many(
                     count: usize,
                     from: &mut $crate::codec::Decoder<'_>,
-                ) -> ::core::result::Result<$crate::codec::StoreVec<Self>, $crate::DecodeError> {
+                ) -> ::core::result::Result<$crate::internal::Vec<Self>, $crate::DecodeError> {
                     let seed = from.seed();
-                    let mut stores = $crate::codec::StoreVec::new();
-                    stores.resize_with(count, || <Self as $crate::DotStore>::with_seed(seed));
-                    $crate::types::record::read(count, from, &mut |name, kind, present, from| {
-                        $(if name == $stored && kind == <$store as $crate::DotStore>::KIND {
-                            let (fields, originals) = $crate::types::record::decode_field::<$store>($stored, present.len(), from)?;
+                    let mut stores = $crate::internal::Vec::new();
+                    stores.resize_with(count, || <Self as $crate::dot_store::DotStore>::with_seed(seed));
+                    $crate::internal::read_columns(count, from, &mut |name, kind, present, from| {
+                        $(if name == $stored && kind == <$store as $crate::dot_store::DotStore>::KIND {
+                            let (fields, originals) = $crate::internal::decode_field::<$store>($stored, present.len(), from)?;
                             for (at, dot, original) in originals {
                                 stores[present[at]].$unknown.put_original(dot, original);
                             }
@@ -534,32 +534,32 @@ macro_rules! fields {
                     ::core::result::Result::Ok(stores)
                 }
 
-                fn encode_one(dot: $crate::Dot, entry: &Entry, to: &mut $crate::codec::Encoder<'_>) -> ::core::option::Option<()> {
+                fn encode_one(dot: $crate::clocks::Dot, entry: &Entry, to: &mut $crate::codec::Encoder<'_>) -> ::core::option::Option<()> {
                     match entry {
-                        $(Entry::$field(entry) => to.only_field($stored, <$store as $crate::DotStore>::KIND, |to| {
-                            <$store as $crate::DotStore>::encode_one(dot, entry, to)
+                        $(Entry::$field(entry) => to.only_field($stored, <$store as $crate::dot_store::DotStore>::KIND, |to| {
+                            <$store as $crate::dot_store::DotStore>::encode_one(dot, entry, to)
                         }),)*
                         _ => ::core::option::Option::None,
                     }
                 }
 
-                fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> ::core::option::Option<($crate::Dot, Entry)> {
+                fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> ::core::option::Option<($crate::clocks::Dot, Entry)> {
                     let _field = from.only_field()?;
-                    $(if _field == ($stored, <$store as $crate::DotStore>::KIND) {
-                        let (dot, entry) = from.inside(<$store as $crate::DotStore>::decode_one)?;
+                    $(if _field == ($stored, <$store as $crate::dot_store::DotStore>::KIND) {
+                        let (dot, entry) = from.inside(<$store as $crate::dot_store::DotStore>::decode_one)?;
                         return ::core::option::Option::Some((dot, Entry::$field(entry)));
                     })*
                     ::core::option::Option::None
                 }
 
                 fn heap_bytes(&self) -> usize {
-                    $($crate::DotStore::heap_bytes(&self.$field) +)* $crate::DotStore::heap_bytes(&self.$unknown)
+                    $($crate::dot_store::DotStore::heap_bytes(&self.$field) +)* $crate::dot_store::DotStore::heap_bytes(&self.$unknown)
                 }
             }
 
-            impl $crate::Removable for $name
+            impl $crate::dot_store::Removable for $name
             where
-                $(for<'a> $store: $crate::types::record::RemovableField<'a>,)*
+                $(for<'a> $store: $crate::internal::RemovableField<'a>,)*
             {
             }
         };

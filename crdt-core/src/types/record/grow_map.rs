@@ -6,11 +6,11 @@ use core::ops::Deref;
 use alloc::vec::Vec;
 
 use super::document::DocumentMap;
+use crate::Edit;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::state::store::store_around;
-use crate::{DotStore, Edit};
+use crate::state::store::{DotStore, store_around};
 
-/// A [`GMap`](crate::GMap) whose keys and values have types that are known only at run time. It holds data of every kind,
+/// A [`GMap`](crate::types::map::GMap) whose keys and values have types that are known only at run time. It holds data of every kind,
 /// and is read as a [`DocumentMap`] is.
 ///
 /// ```

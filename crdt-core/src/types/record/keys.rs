@@ -3,10 +3,13 @@
 use alloc::vec::Vec;
 
 use super::document::{Name, Nodes};
-use super::{Document, DocumentMap, KeyMark, Node, NodeEntry};
+use super::{Document, DocumentMap, Node, NodeEntry};
+use crate::clock::dot::DotRun;
+use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
+use crate::state::marks::KeyMark;
 use crate::types::map::marked::{MarkedKeys, Standing};
-use crate::{DotRun, Edit, Kind, Value};
+use crate::{Edit, Value};
 
 impl Document {
     /// Returns what the marks among its fields say of the value of this kind, or `None` if it has none.

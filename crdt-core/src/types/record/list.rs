@@ -4,11 +4,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::document::{Name as Named, Nodes};
+use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::Step;
+use crate::state::store::Removable;
 use crate::types::list::{ItemEntry, Items};
 use crate::types::sequence::Name;
-use crate::{Dot, Edit, Element, Removable, Value};
+use crate::value::Element;
+use crate::{Edit, Value};
 
 /// A [`List`](crate::List) whose items have types that are known only at run time.
 ///

@@ -8,9 +8,13 @@ use alloc::vec::Vec;
 use super::document::{DocumentMap, Nodes};
 use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
+use crate::Value;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Place};
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter, Rights};
 use crate::types::flag::{DwFlag, EwFlag};
 use crate::types::map::LwwMap;
@@ -18,7 +22,6 @@ use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
 use crate::types::tree::DocumentTree;
-use crate::{Dot, DotRun, DotStore, Place, Undoing, Value};
 use alloc::string::String;
 
 macro_rules! nodes {
@@ -321,7 +324,7 @@ impl Node {
         &mut self,
         way: &NodeEntry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, NodePlace),
     ) -> bool {
         macro_rules! containers {
@@ -359,15 +362,15 @@ impl<S: DotStore> DotStore for Box<S> {
         (**self).untyped()
     }
 
-    fn mark_entry(mark: super::KeyMark) -> Option<Self::Entry> {
+    fn mark_entry(mark: crate::state::marks::KeyMark) -> Option<Self::Entry> {
         S::mark_entry(mark).map(Box::new)
     }
 
-    fn as_mark(entry: &Self::Entry) -> Option<super::KeyMark> {
+    fn as_mark(entry: &Self::Entry) -> Option<crate::state::marks::KeyMark> {
         S::as_mark(entry)
     }
 
-    fn find_expired(&self, now: crate::Timestamp, keys_left: &mut usize, dots: &mut crate::DotSet) {
+    fn find_expired(&self, now: crate::Timestamp, keys_left: &mut usize, dots: &mut crate::clock::dot_set::DotSet) {
         (**self).find_expired(now, keys_left, dots);
     }
 
@@ -400,7 +403,7 @@ impl<S: DotStore> DotStore for Box<S> {
         &mut self,
         way: &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         built.graft(&mut **self, way, depth, &mut |dots, place| visit(dots, Box::new(place)))
@@ -415,7 +418,7 @@ impl<S: DotStore> DotStore for Box<S> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         S::check_readable(entry, is_in_struct)
     }
 

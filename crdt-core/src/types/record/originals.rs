@@ -7,21 +7,22 @@
 //! in another *spelling*, such as `2.0` for `2`, and unfit if it cannot hold it at all. A `Node` is a store without
 //! Rust types.
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use super::{Columns, Document, KeyMark, Node, NodeEntry};
-use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Typing};
+use super::{Columns, Document, Node, NodeEntry};
+use crate::Value;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
+use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Kind, Typing};
+use crate::data::change::{Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::bytes::recode;
 use crate::state::edit::unfit::Which;
-use crate::state::query::Query;
+use crate::state::marks::KeyMark;
+use crate::state::query::{Query, Undoing};
+use crate::state::store::DotStore;
 use crate::types::view::untyped;
-use crate::{Dot, DotRun, DotSet, DotStore, Kind, Observed, Path, Step, Undoing, Value};
-
-/// For the macro, whose caller may have no `alloc`.
-pub type Boxed<T> = Box<T>;
 
 /// The key of a cursor for a typed field.
 #[derive(Clone, Copy, Debug)]

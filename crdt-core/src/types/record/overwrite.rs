@@ -2,10 +2,11 @@
 
 use super::document::{Name, Nodes};
 use super::{Document, Node, NodePlace};
+use crate::clock::dot::Dot;
 use crate::state::edit::overwrite::{Overwrite, Write};
 use crate::types::list::ItemPlace;
 use crate::types::tree::TreePlace;
-use crate::{Dot, Edit, Timestamp, Value};
+use crate::{Edit, Timestamp, Value};
 
 /// Replaces one write of a register by `write` with the new `dot`, and returns the old write. The place of that write
 /// has the slot at each level, so no key is looked up on the way down. See
@@ -50,7 +51,7 @@ impl Edit<'_, Document> {
     /// the caller has to know that its entry is small and shallow.
     ///
     /// Returns `None`, and writes nothing, if this edit has written that dot, is reported or recorded, or has no dot left.
-    /// A history takes the result in with [`join_overwrite`](crate::History::join_overwrite).
+    /// A history takes the result in with [`join_overwrite`](crate::undo::History::join_overwrite).
     #[doc(hidden)]
     pub fn overwrite(&mut self, old: Dot, stamp: Timestamp, value: Value) -> Option<Overwrite> {
         self.scope_mut().overwrite(old, (stamp, value), swap)

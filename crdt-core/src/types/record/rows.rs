@@ -10,12 +10,15 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use super::document::{Name, Nodes};
-use super::{Document, KeyMark, Node, NodeEntry, NodePlace};
+use super::{Document, Node, NodeEntry, NodePlace};
+use crate::Value;
+use crate::clock::dot::DotRun;
+use crate::codec::Kind;
+use crate::state::marks::KeyMark;
 use crate::state::rows::{RowReader, Tag};
 use crate::types::json::rows::content_id;
 use crate::types::json::tuple::fixed_name;
 use crate::types::list::ItemEntry;
-use crate::{DotRun, Kind, Value};
 
 type Visit<'v> = &'v mut dyn FnMut(DotRun, (u32, NodePlace));
 

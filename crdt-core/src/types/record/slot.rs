@@ -6,7 +6,8 @@
 use core::any::Any;
 
 use super::{Document, DocumentItem, DocumentList, DocumentMap, Node};
-use crate::{Kind, LwwRegister, Value};
+use crate::codec::Kind;
+use crate::{LwwRegister, Value};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Slot<'a, 'name> {

@@ -6,13 +6,15 @@
 
 use alloc::boxed::Box;
 
-use super::{DocumentItem, DocumentList, DocumentMap, KeyMark, Node, NodeEntry};
+use super::{DocumentItem, DocumentList, DocumentMap, Node, NodeEntry};
+use crate::codec::Kind;
+use crate::state::marks::KeyMark;
 use crate::state::patch::Written;
 use crate::state::rows::{Rows, Times};
 use crate::types::list::ItemEntry;
 use crate::types::map::marked::MarkedKeys as _;
 use crate::types::sequence::Name;
-use crate::{Edit, Kind, Value};
+use crate::{Edit, Value};
 
 impl Node {
     /// If this is what a [`WholeMap`](crate::WholeMap) stores under a key, returns the value that a reader sees:

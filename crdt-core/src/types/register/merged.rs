@@ -10,11 +10,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::MvRegister;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::data::change::{Observed, Path};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
-use crate::{Dot, DotRun, DotStore, Edit, Merge, Observed, Path, Removable, Undoing, Value};
+use crate::state::store::{DotStore, Removable};
+use crate::{Edit, Merge, Value};
 
 /// Makes a type of your own a field that is stored and synced (feature `serde`). Reading gives the merge of all
 /// concurrent writes.
@@ -61,7 +65,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Merge, Observed, Path, Removable, Undoi
 ///
 /// **Stored** as an [`MvRegister`] of values, which are encoded like those of a [`Custom`](crate::Custom) type. A write
 /// replaces the values that it has seen by their merge. Programs without your type see the list of concurrent values:
-/// browsers, a [`Document`](crate::Document), [plain data](crate::plain) and [changes](crate::Change).
+/// browsers, a [`Document`](crate::Document), [plain data](crate::plain) and [changes](crate::changes::Change).
 ///
 /// **Changing the type.** Give a new field `#[serde(default)]`. An older program reads the fields that it knows, and never
 /// replaces a value that has others. It also keeps a value that it cannot read at all: reads skip that, and

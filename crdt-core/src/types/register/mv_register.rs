@@ -4,12 +4,17 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
+use crate::Edit;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Removable};
 use crate::types::siblings::{self, Siblings as Entries};
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
+use crate::value::Element;
 
 /// A register that keeps all concurrent writes, so that a person or a program can decide between them.
 ///
@@ -47,7 +52,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 /// **Source.** Shapiro et al. 2011, section 3.2.2, with dots as in Almeida et al. 2018, section 7.3.1.
 ///
 /// **Choose** [`LwwRegister`](crate::LwwRegister) if nobody will look at a conflict. If a rule can settle conflicts,
-/// use this register with a [`Resolver`](crate::Resolver).
+/// use this register with a [`Resolver`](crate::types::register::Resolver).
 #[derive(Clone)]
 #[doc(alias = "MVReg")]
 pub struct MvRegister<T: Element> {
@@ -163,7 +168,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     }
 
     #[inline]
-    fn check_readable(value: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(value: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         value.check_readable(is_in_struct)
     }
 

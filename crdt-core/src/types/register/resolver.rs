@@ -1,6 +1,8 @@
 //! A rule that turns concurrent values into one.
 
-use crate::{Edit, Element, MvRegister, Siblings};
+use crate::types::register::Siblings;
+use crate::value::Element;
+use crate::{Edit, MvRegister};
 
 /// A rule that chooses or computes one value from the concurrent values of an [`MvRegister`]. Every function from
 /// [`Siblings`] to a value is a resolver.

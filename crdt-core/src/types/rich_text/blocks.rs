@@ -13,10 +13,11 @@ use super::plain::{NESTING_MAX, record};
 use super::style::TABLE;
 use super::table::{HERE, SPAN};
 use super::{EMBED, Table};
+use crate::Value;
 use crate::codec::VALUE_BYTES_MAX;
 use crate::data::error::PlainError;
 use crate::data::error::PlainErrorKind::{BadValue, TooDeep, TooLarge};
-use crate::{Element as _, Value};
+use crate::value::Element as _;
 
 /// Attributes or marks. None is null.
 pub(crate) type Attrs = BTreeMap<String, Value>;

@@ -21,11 +21,12 @@ use alloc::vec::Vec;
 
 use super::style::{Held, Shape, Style};
 use super::{Flow, FlowId, RichText};
+use crate::Text;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, VALUE_BYTES_MAX};
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
+use crate::state::store::DotStore;
 use crate::types::sequence::{Name, Point, Sequence, columns};
-use crate::{DotStore, Text};
 
 const TEXT: u8 = 1;
 const STYLES: u8 = 2;

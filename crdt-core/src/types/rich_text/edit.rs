@@ -20,11 +20,13 @@ use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::types::sequence::Name;
 use crate::types::text::bounds;
-use crate::{Dot, DotSet, Edit, EditError, Text, Value};
+use crate::{Edit, EditError, Text, Value};
 
 impl<'a> Edit<'a, RichText> {
     /// Returns a cursor to edit the main text.

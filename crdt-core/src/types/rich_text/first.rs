@@ -25,8 +25,11 @@ use super::intervals::compare;
 use super::style::{GONE, Held, Shape, Style};
 use super::window::Window;
 use super::{Flow, FlowEdit, RichText};
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::types::sequence::Name;
-use crate::{Dot, DotSet, Fields, ReplicaId, Value};
+use crate::value::Fields;
+use crate::{ReplicaId, Value};
 
 /// The upper half of a rank is its *epoch*: it counts the blocks that a line has held.
 const EPOCH: u64 = 1 << 32;

@@ -18,12 +18,16 @@ use super::FlowId;
 use super::intervals::{Intervals, Styles, compare};
 use super::style::{Held, Shape, Style};
 use super::window::Window;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::slab::Slab;
 use crate::collections::small::BTreeSet;
+use crate::state::store::DotStore;
 use crate::types::sequence::{Name, Point, Sequence};
 use crate::types::text::bounds;
-use crate::{Dot, DotRun, DotSet, DotStore, Element, Fields, Text, Value};
+use crate::value::{Element, Fields};
+use crate::{Text, Value};
 
 /// The main text of a [`RichText`](super::RichText), or one cell. Rows and columns are flows with attributes alone.
 #[derive(Clone, Default)]

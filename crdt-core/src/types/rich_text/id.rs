@@ -9,7 +9,7 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use crate::Dot;
+use crate::clock::dot::Dot;
 use crate::codec::NAME_BYTES_MAX;
 use crate::collections::hash::xxh3_64;
 use crate::state::edit::checkpoint::Renaming;

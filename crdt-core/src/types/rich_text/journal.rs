@@ -6,7 +6,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::{FlowId, RichText};
-use crate::DotRun;
+use crate::clock::dot::DotRun;
 use crate::collections::hash;
 use crate::types::sequence::{Anchor, Name};
 

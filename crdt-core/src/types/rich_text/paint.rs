@@ -15,9 +15,11 @@ use super::parts::joined;
 use super::style::{Held, Style};
 use super::window::Window;
 use super::{EMBED, Mark, Passage};
+use crate::clock::dot::Dot;
 use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, Fields, Text, Value};
+use crate::value::Fields;
+use crate::{Text, Value};
 
 /// Characters on which a mark wins. Lists of strokes go by key, then by position.
 pub(super) type Stroke = (Range<usize>, Arc<Style>);

@@ -11,9 +11,11 @@ use super::first::is_gone;
 use super::style::{GONE, IDS, TABLE};
 use super::table::{HERE, SPAN};
 use super::{Axis, Flow, RichText};
+use crate::Value;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
-use crate::{DotStore as _, Element, Fields, Value};
+use crate::state::store::DotStore as _;
+use crate::value::{Element, Fields};
 
 /// A table inside so many others is shown like one without an embed.
 pub(super) const NESTING_MAX: usize = 8;

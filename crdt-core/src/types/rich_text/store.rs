@@ -5,13 +5,16 @@ use alloc::vec::Vec;
 
 use super::style::{Shape, Style};
 use super::{Flow, FlowId, RichText, bytes};
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::hash;
 use crate::data::change::{Extent, Observed, Path, Step};
-use crate::state::query::{Bond, Detail, Near, Query, Removal};
+use crate::state::query::{Bond, Detail, Near, Query, Removal, Undoing};
+use crate::state::store::{DotStore, Removable};
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
-use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing};
+use crate::value::Element;
+use crate::{Edit, Text};
 
 /// Characters, a mark or an attribute, with the id of their flow.
 #[derive(Clone, PartialEq, Hash, Debug)]

@@ -5,9 +5,10 @@ use alloc::sync::Arc;
 
 use super::id::{renamed_table, renamed_track};
 use super::table::SPAN;
+use crate::Value;
+use crate::clock::dot::Dot;
 use crate::state::edit::checkpoint::Renaming;
 use crate::types::sequence::Point;
-use crate::{Dot, Value};
 
 /// Whether a mark covers what is typed at its end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,8 +5,10 @@ mod random;
 
 use std::prelude::rust_2024::*;
 
+use super::store::RichTextEntry;
 use super::*;
-use crate::{Causal, Checkpoint, Delta, Edit, EditError, Merge, ReplicaId, Value, Writer};
+use crate::state::edit::checkpoint::Checkpoint;
+use crate::{Causal, Delta, Edit, EditError, Merge, ReplicaId, Value, Writer};
 
 type Change<'c> = &'c dyn Fn(&mut Edit<'_, RichText>);
 

@@ -26,9 +26,13 @@ use alloc::vec::Vec;
 use super::style::{Held, IDS, Shape, Style};
 use super::window::{Placed, WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::clock::dot_set::DotSet;
 use crate::state::query::{Detail, Hidden, Visibility};
+use crate::types::Anchor;
 use crate::types::sequence::Name;
-use crate::{Anchor, Dot, DotSet, Fields, Value};
+use crate::value::Fields;
 
 impl Window<'_> {
     /// Returns the ranges in which each mark would win, with its index, if there were only the marks with this key that

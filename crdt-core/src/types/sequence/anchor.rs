@@ -27,7 +27,7 @@ pub enum Side {
 /// was, even if the replica has forgotten the character or never heard of it. Replicas with equal texts find equal
 /// positions.
 ///
-/// An anchor in a list does not follow an item that moves. For this there is the [id](crate::Items::id) of the item.
+/// An anchor in a list does not follow an item that moves. For this there is the [id](crate::types::list::Items::id) of the item.
 ///
 /// ```
 /// use crdt_core::codec::Canonical;

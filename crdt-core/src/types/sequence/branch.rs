@@ -7,7 +7,7 @@ use core::iter::successors;
 
 use alloc::sync::Arc;
 
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// The side of an element on which a branch hangs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -22,11 +22,11 @@ use super::branch::{Branch, Hook, STEP, Side};
 use super::order::{Point, ROOT};
 use super::rope::Span;
 use super::{DEPTH_MAX, Sequence};
-use crate::clock::dot::COUNTER_MAX;
+use crate::ReplicaId;
+use crate::clock::dot::{COUNTER_MAX, Dot};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
-use crate::{Dot, ReplicaId};
 
 /// The fewest bytes that a branch takes.
 pub(super) const BRANCH_BYTES_MIN: usize = 4;

@@ -12,7 +12,7 @@ use super::branch::{Branch, Hook, Name, STEP, Side};
 use super::order::{Order, Point};
 use super::place::{DEEP, place_between};
 use super::{Anchor, Sequence};
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// The rank of a copy. It stands before all that writers hang behind the original.
 const RANK: i64 = -(1 << 22) * STEP;

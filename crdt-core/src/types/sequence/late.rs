@@ -9,7 +9,7 @@ use super::Sequence;
 use super::branch::{Branch, Hook, STEP, Side};
 use super::order::{Point, ROOT};
 use super::place::DEEP;
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// Stands behind all that is typed. No element is there.
 const BEHIND_ALL: Point = Point { branch: ROOT, index: 1 };

@@ -12,9 +12,10 @@ use alloc::vec::Vec;
 use super::DEPTH_MAX;
 use super::branch::{Branch, Hook};
 use super::rope::Span;
+use crate::ReplicaId;
 use crate::clock::by_id;
+use crate::clock::dot::Dot;
 use crate::collections::small::{HashTable, SmallVec};
-use crate::{Dot, ReplicaId};
 
 /// The slot of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
 pub(crate) const ROOT: u32 = 0;

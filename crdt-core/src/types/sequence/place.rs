@@ -22,7 +22,7 @@ use super::order::{Order, Point, ROOT};
 use super::reserved::Edge;
 use super::rope::{Gap, Span};
 use super::{DEPTH_MAX, Sequence};
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// From this depth on, a writer goes on in its branch behind what it has [taken back](TAKEN_BACK), or each typo would cost a
 /// level. Others who type behind such a branch hang their text at its [`END`], so that it follows the correction.

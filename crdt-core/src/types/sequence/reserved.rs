@@ -13,7 +13,7 @@ use super::branch::{Hook, STEP, Side};
 use super::middle::{MARGINS_MAX, Middle, STEP_MIN};
 use super::order::{Order, Point};
 use super::place::Place;
-use crate::Dot;
+use crate::clock::dot::Dot;
 
 /// The reserved ranks on the left of an element. Those on the right are their negatives, so both lie nearer to the element
 /// than what others hang there.

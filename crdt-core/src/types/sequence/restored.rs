@@ -17,9 +17,11 @@ use super::branch::{Branch, Hook, Name, Side};
 use super::grouped::Grouped;
 use super::order::Point;
 use super::rope::Span;
+use crate::ReplicaId;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::collections::small::{BTreeMap, Sort as _};
 use crate::state::query::{Basis, Bond};
-use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.
 pub(super) type Covered = BTreeMap<Key, (u32, char)>;

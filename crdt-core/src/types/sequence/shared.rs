@@ -9,7 +9,7 @@ use alloc::string::String;
 use super::order::ROOT;
 use super::rope::{LARGE, Leaf, Span};
 use super::{Meeting, Sequence};
-use crate::DotRun;
+use crate::clock::dot::DotRun;
 
 impl Sequence {
     /// Inserts the characters with these dots into the branch in `slot`. Their text lies in the branch `theirs` of

@@ -6,12 +6,12 @@
 use alloc::vec::{self, Vec};
 use core::iter::Peekable;
 
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder};
 use crate::collections::nested::Nested as _;
-use crate::collections::small::BTreeMap;
-use crate::collections::small::SmallVec;
+use crate::collections::small::{BTreeMap, SmallVec};
 use crate::collections::sort::Sort as _;
-use crate::{Dot, DotRun, Element};
+use crate::value::Element;
 
 /// Stands before the elements where some have several dots: each repeat's place, and how far back the element stands.
 const REPEATS: u8 = 0x80;

@@ -7,13 +7,16 @@ use core::hash::Hash;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::bytes::{Form, read, write};
-use crate::{Dot, DotRun, DotStore, Edit, Element, Merge};
+use crate::state::store::DotStore;
+use crate::value::Element;
+use crate::{Edit, Merge};
 
 /// A set from which nothing is ever removed.
 ///
@@ -183,7 +186,7 @@ impl<T: Element> DotStore for GSet<T> {
     }
 
     #[inline]
-    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         element.check_readable(is_in_struct)
     }
 
@@ -216,7 +219,7 @@ impl<T: Element> DotStore for GSet<T> {
     }
 
     // Its entries mean the same under any dot.
-    fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::Undoing) {}
+    fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::state::query::Undoing) {}
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
         let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();

@@ -8,14 +8,17 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
+use crate::Edit;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
-use crate::collections::small::SmallVec;
-use crate::collections::small::{Large, large};
+use crate::collections::small::{Large, SmallVec, large};
 use crate::data::change::{Observed, Path, Step};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
-use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
+use crate::state::store::{DotStore, Removable};
+use crate::value::Element;
 
 /// A set in which insert wins over a concurrent remove (the observed-remove set).
 ///
@@ -51,7 +54,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 /// **Source.** Shapiro et al. 2011, section 3.3.5, without tombstones as in Bieniusa et al., *An optimized
 /// conflict-free replicated set*, 2012, and Almeida et al. 2018, section 7.3.2.
 ///
-/// **Choose** [`RwSet`](crate::RwSet) if a removal must win, as with revoked rights, and [`GSet`](crate::GSet) if
+/// **Choose** [`RwSet`](crate::types::set::RwSet) if a removal must win, as with revoked rights, and [`GSet`](crate::GSet) if
 /// nothing is ever removed.
 #[derive(Clone)]
 #[doc(alias = "Orswot")]
@@ -245,7 +248,7 @@ impl<T: Element> DotStore for OrSet<T> {
     }
 
     #[inline]
-    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(element: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         element.check_readable(is_in_struct)
     }
 

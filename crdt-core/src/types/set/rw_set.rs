@@ -7,14 +7,17 @@ use core::hash::Hash;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
+use crate::Edit;
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
-use crate::collections::small::SmallVec;
-use crate::collections::small::{Large, large};
+use crate::collections::small::{Large, SmallVec, large};
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
-use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
+use crate::state::query::Undoing;
+use crate::state::store::DotStore;
+use crate::value::Element;
 
 /// A set in which remove wins over a concurrent insert. Use it for what must not come back by accident, such as access
 /// rights.
@@ -169,7 +172,7 @@ impl<T: Element> DotStore for RwSet<T> {
     }
 
     #[inline]
-    fn check_readable((element, _): &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable((element, _): &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         element.check_readable(is_in_struct)
     }
 

@@ -6,9 +6,11 @@ use std::prelude::rust_2024::*;
 use std::string::ToString;
 
 use super::*;
+use crate::clock::dot_set::DotSet;
 use crate::codec::Ids;
+use crate::data::change::Splice;
 use crate::types::sequence::tests::{Chance, Step, fit_one_order, nested, seeds, whole, written_out};
-use crate::{Causal, Delta, DotSet, Merge, OrMap, ReplicaId, Splice, Writer};
+use crate::{Causal, Delta, Merge, OrMap, ReplicaId, Writer};
 
 /// The name of the place at which the character of a dot stands, written out.
 fn place_of(branch: &Branch, dot: Dot) -> Vec<Step> {
@@ -431,7 +433,7 @@ fn a_letter_that_moves_to_another_text_is_told_in_both() {
         let told = [1u8, 2].map(|key| {
             // The key that comes or goes has a change of its own.
             let mut texts = changes.iter().filter(|change| !change.splices.is_empty());
-            let change = texts.find(|change| change.path == [crate::Step::Key(key.into())]);
+            let change = texts.find(|change| change.path == [crate::data::change::Step::Key(key.into())]);
             apply(change.map_or(&[], |change| &change.splices), &before[usize::from(key) - 1])
         });
         assert_eq!(told, read(state));

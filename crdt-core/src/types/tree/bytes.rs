@@ -21,10 +21,12 @@ use alloc::vec::Vec;
 use super::entry::Edge;
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Digit, Position, WHOLE};
-use crate::Parent;
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Ids};
 use crate::collections::sort::Sort as _;
-use crate::{Dot, DotStore as _, Removable, ReplicaId};
+use crate::data::parent::Parent;
+use crate::state::store::{DotStore as _, Removable};
 
 const MOVE: u64 = 1 << 2;
 const OWN_DOT: u64 = 1 << 3;

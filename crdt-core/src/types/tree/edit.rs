@@ -15,9 +15,11 @@ use super::entry::{Edge, TreeEntry, What};
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
-use crate::Parent;
+use crate::clock::dot::Dot;
+use crate::data::parent::Parent;
+use crate::state::store::Removable;
 use crate::types::list::Remains;
-use crate::{Dot, Edit, EditError, Removable};
+use crate::{Edit, EditError};
 
 /// Others may have removed or moved a node since the caller looked. So these return errors, and then have written nothing.
 impl<M: Removable> Edit<'_, Forest<M>> {

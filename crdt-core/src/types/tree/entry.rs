@@ -1,7 +1,9 @@
 //! What is written of a node.
 
 use super::position::Position;
-use crate::{Dot, Parent, Place};
+use crate::clock::dot::Dot;
+use crate::data::parent::Parent;
+use crate::state::store::Place;
 
 /// An entry of a tree: the birth of a node, a move, or an entry of its data.
 #[derive(Clone, PartialEq, Debug)]

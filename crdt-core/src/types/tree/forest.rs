@@ -7,16 +7,18 @@ use alloc::vec::Vec;
 use super::entry::Edge;
 use super::graph::Graph;
 use super::shape::{LazyShape, Shape, slot_of};
-use crate::Parent;
+use crate::clock::dot::Dot;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
-use crate::{Dot, DotStore as _, Observed, Removable};
+use crate::data::change::Observed;
+use crate::data::parent::Parent;
+use crate::state::store::{DotStore as _, Removable};
 
-/// The nodes of a [`Tree`](crate::Tree) or a [`DocumentTree`](crate::DocumentTree).
+/// The nodes of a [`Tree`](crate::Tree) or a [`DocumentTree`](crate::types::tree::DocumentTree).
 ///
-/// The id of a node is the dot of its creation. Its data is kept as a map of one key, `()`, as in [`Items`](crate::Items).
+/// The id of a node is the dot of its creation. Its data is kept as a map of one key, `()`, as in [`Items`](crate::types::list::Items).
 #[derive(Clone)]
 pub struct Forest<M: Removable> {
     pub(super) graph: Graph,
@@ -115,7 +117,7 @@ impl<M: Removable> Forest<M> {
         TOPS.into_iter().through(|top| self.descendants(top)).map(|(node, _)| node)
     }
 
-    /// Returns where a node is, as a [`Change`](crate::Change) tells it.
+    /// Returns where a node is, as a [`Change`](crate::changes::Change) tells it.
     #[must_use]
     pub fn observed(&self, node: Dot) -> Observed {
         let stray = Observed::Node { parent: Parent::Strays, place: 0 };

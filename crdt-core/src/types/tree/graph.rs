@@ -3,7 +3,7 @@
 use core::iter::successors;
 
 use super::entry::Edge;
-use crate::Dot;
+use crate::clock::dot::Dot;
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::slab::Slab;

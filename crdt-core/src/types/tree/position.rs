@@ -6,7 +6,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::{Dot, ReplicaId};
+use crate::ReplicaId;
+use crate::clock::dot::Dot;
 
 /// One or more digits, compared like the letters of words.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

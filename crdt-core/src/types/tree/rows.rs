@@ -11,9 +11,12 @@ use alloc::vec::Vec;
 use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
+use crate::clock::dot::{Dot, DotRun};
+use crate::data::parent::Parent;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times, label};
-use crate::{Dot, DotRun, DotStore, Edit, Parent, Removable, Value};
+use crate::state::store::{DotStore, Removable};
+use crate::{Edit, Value};
 
 impl<M: Removable> Edit<'_, Forest<M>> {
     /// Creates nodes from rows before the child at `index`, which may be their number. Returns the id of the first one.

@@ -20,10 +20,10 @@ use alloc::vec::Vec;
 use spin::Once;
 
 use super::graph::Graph;
-use crate::Dot;
-use crate::Parent;
+use crate::clock::dot::Dot;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
+use crate::data::parent::Parent;
 
 /// Without a limit, many edges that close one long cycle again and again would cost their product.
 const CYCLES_MAX: u16 = 256;

@@ -10,16 +10,17 @@ use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
-use crate::DotSet;
-use crate::Parent;
+use crate::Edit;
+use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
-use crate::state::query::{Bond, Detail, Hidden};
-use crate::state::query::{Near, Overruled, Query, Reveal};
+use crate::data::parent::Parent;
+use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Reveal, Undoing};
 use crate::state::rows::RowReader;
-use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
+use crate::state::store::{DotStore, Removable};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
 const DOT_WEIGHT: usize = 24;
@@ -207,7 +208,7 @@ impl<M: Removable> DotStore for Forest<M> {
         &mut self,
         way: &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         let What::Data(data) = &way.what else { return false };
@@ -235,7 +236,7 @@ impl<M: Removable> DotStore for Forest<M> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         if let What::Data(data) = &entry.what { M::check_readable(data, is_in_struct) } else { Ok(()) }
     }
 

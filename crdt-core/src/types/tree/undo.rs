@@ -10,8 +10,10 @@
 use super::entry::Edge;
 use super::forest::Forest;
 use super::shape::slot_of;
+use crate::clock::dot_set::DotSet;
+use crate::data::parent::Parent;
 use crate::state::query::Removal;
-use crate::{DotSet, Parent, Removable};
+use crate::state::store::Removable;
 
 impl<M: Removable> Forest<M> {
     /// Answers a [`Removal`] query about an edge of a node that exists. A move stays if its node cannot go back, and a

@@ -19,11 +19,13 @@ use super::entry::Edge;
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
-use crate::Parent;
-use crate::data::parent::TOPS;
+use crate::Value;
+use crate::clock::dot::Dot;
+use crate::data::parent::{Parent, TOPS};
 use crate::data::snapshot::spell_id;
 use crate::state::query::{Detail, Hidden, Visibility};
-use crate::{Dot, Fields, Removable, Value};
+use crate::state::store::Removable;
+use crate::value::Fields;
 
 impl<M: Removable> Forest<M> {
     /// Makes a birth that puts a node behind the last child of the root. It brings a removed node back if its own birth

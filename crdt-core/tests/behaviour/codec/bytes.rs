@@ -1,10 +1,12 @@
 //! Rows 1–14: bytes. Rows 2–4 are also asked of thousands of states in `edge_states`.
 
 use super::frame::*;
-use crdt_core::codec::VALUE_BYTES_MAX;
+use crdt_core::clocks::{DotSet, Summary};
+use crdt_core::codec::{DecodeErrorKind, Kind, VALUE_BYTES_MAX};
+use crdt_core::values::{Fields, Float};
 use crdt_core::{
-    Causal, Counter, DecodeErrorKind, Delta, Document, DotSet, EwFlag, Fields, Float, GCounter, GSet, Kind,
-    LwwRegister, Merge, MvRegister, OrMap, OrSet, ReplicaId, Summary, Value, VersionVector, Writer,
+    Causal, Counter, Delta, Document, EwFlag, GCounter, GSet, LwwRegister, Merge, MvRegister, OrMap, OrSet, ReplicaId,
+    Value, VersionVector, Writer,
 };
 
 type Texts = Causal<OrSet<String>>;

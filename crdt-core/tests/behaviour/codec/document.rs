@@ -2,9 +2,12 @@
 
 use super::frame::accepted;
 use crate::sample::{Record, Sample};
+use crdt_core::codec::decode;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::GMap;
 use crdt_core::{
-    BoundedCounter, Causal, Counter, Delta, Document, EwFlag, GMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
-    ReplicaId, Timestamp, Writer, decode,
+    Causal, Counter, Delta, Document, EwFlag, LwwRegister, Merge, MvRegister, OrMap, OrSet, ReplicaId, Timestamp,
+    Writer,
 };
 
 fn writer(number: u128) -> Writer {

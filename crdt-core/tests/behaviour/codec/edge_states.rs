@@ -4,9 +4,15 @@
 
 use super::frame::{accepted, assert_explained, refused};
 use crate::sample::{Record, Sample};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{Canonical, DecodeErrorKind};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Canonical, Causal, Counter, DecodeErrorKind, Delta, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet,
-    List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Text, Value, Writer,
+    Causal, Counter, Delta, EwFlag, GCounter, GSet, List, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Text, Value, Writer,
 };
 use crdt_test_cases::{env_or, few_or_full};
 

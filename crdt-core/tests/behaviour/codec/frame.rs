@@ -1,6 +1,7 @@
 //! Buffers made by hand.
 
-use crdt_core::{Canonical, DecodeError, DecodeErrorKind};
+use crdt_core::DecodeError;
+use crdt_core::codec::{Canonical, DecodeErrorKind};
 
 pub(crate) const STATE: u8 = 0;
 pub(crate) const DELTA: u8 = 1;

@@ -2,10 +2,14 @@
 //! the limit, which reads back, and one beyond, which changes nothing.
 
 use super::frame::accepted;
-use crdt_core::codec::{DEPTH_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX};
+use crdt_core::codec::{Canonical, DEPTH_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::map::LwwMap;
+use crdt_core::types::set::RwSet;
+use crdt_core::values::Fields;
 use crdt_core::{
-    Canonical, Causal, Custom, Document, DotStore, Edit, EditError, EwFlag, Fields, GSet, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, ReplicaId, RwSet, Timestamp, Value, Writer,
+    Causal, Custom, Document, Edit, EditError, EwFlag, GSet, LwwRegister, MvRegister, OrMap, OrSet, ReplicaId,
+    Timestamp, Value, Writer,
 };
 use serde::{Deserialize, Serialize};
 use std::fmt::Debug;

@@ -1,10 +1,15 @@
 //! Rows 28–33: numbers.
 
 use super::frame::*;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{Canonical, DecodeErrorKind};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::COUNTER_MAX;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::LwwMap;
 use crdt_core::{
-    BoundedCounter, COUNTER_MAX, Canonical, Causal, Counter, DecodeErrorKind, Delta, Document, Dot, DotSet, DotStore,
-    Edit, EditError, EwFlag, GCounter, GSet, LwwMap, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, Value,
-    VersionVector, Writer,
+    Causal, Counter, Delta, Document, Edit, EditError, EwFlag, GCounter, GSet, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Value, VersionVector, Writer,
 };
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

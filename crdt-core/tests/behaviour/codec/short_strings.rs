@@ -4,10 +4,16 @@
 
 use super::frame::*;
 use crate::sample::{Record, Sample};
-use crdt_core::codec::Kind;
+use crdt_core::clocks::{DotSet, Summary};
+use crdt_core::codec::{Canonical, Kind};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::flag::DwFlag;
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EwFlag, GCounter, GMap,
-    GSet, LwwMap, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, RwSet, Summary, Text, Value, VersionVector,
+    Causal, Counter, Delta, Document, EwFlag, GCounter, GSet, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text,
+    Value, VersionVector,
 };
 use crdt_test_cases::env_or;
 

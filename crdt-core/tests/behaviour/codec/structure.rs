@@ -1,9 +1,14 @@
 //! Rows 15–27: structure. What cannot be written down at all is shown by trying everything in its place.
 
 use super::frame::*;
+use crdt_core::clocks::{Dot, DotSet, Summary};
+use crdt_core::codec::{DecodeErrorKind, decode};
+use crdt_core::types::map::{GMap, LwwMap};
+use crdt_core::types::record::DocumentGrowMap;
+use crdt_core::types::set::RwSet;
 use crdt_core::{
-    Causal, Counter, DecodeErrorKind, Delta, Document, DocumentGrowMap, Dot, DotSet, EwFlag, GCounter, GMap, LwwMap,
-    Merge, MvRegister, OrMap, OrSet, ReplicaId, RwSet, Summary, Value, VersionVector, Writer, decode,
+    Causal, Counter, Delta, Document, EwFlag, GCounter, Merge, MvRegister, OrMap, OrSet, ReplicaId, Value,
+    VersionVector, Writer,
 };
 
 type Flags = OrMap<u8, EwFlag>;

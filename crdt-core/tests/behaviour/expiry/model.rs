@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crdt_core::{Causal, Counter, Delta, DocumentMap, Edit, EditError, ExpiringMap, LwwRegister, Merge, Removable};
+use crdt_core::dot_store::Removable;
+use crdt_core::types::record::DocumentMap;
+use crdt_core::{Causal, Counter, Delta, Edit, EditError, ExpiringMap, LwwRegister, Merge};
 use crdt_test_cases::few_or_full;
 
 use super::{at, ms};

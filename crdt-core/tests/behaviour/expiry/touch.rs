@@ -1,6 +1,7 @@
 //! A touch extends a deadline, and undoes nothing.
 
-use crdt_core::{Causal, Counter, Delta, Document, Edit, ExpiringMap, History, List, OrMap, Text, plain};
+use crdt_core::undo::History;
+use crdt_core::{Causal, Counter, Delta, Document, Edit, ExpiringMap, List, OrMap, Text, plain};
 use serde_json::json;
 
 use super::{Inner, Visits, assert_whole_visit, at, ms, start_visit};

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use crdt_sync::drive::NodeError;
 use crdt_sync::relay::{BackedUp, KeptDocument, Rebuilt, RelayConfig, Restored};
-use crdt_sync::{Rescued, StorageError, StorageFault};
+use crdt_sync::store::{Rescued, StorageError, StorageFault};
 use ring::digest::{SHA256, digest};
 
 use crate::file::FileArgument;

@@ -1,6 +1,6 @@
 //! The log: lines on the standard error.
 
-use crdt_sync::relay::{LogFormat, LogLevel, RelayLog};
+use crdt_sync::internal::{LogFormat, LogLevel, RelayLog};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::prelude::*;
@@ -21,7 +21,7 @@ pub(crate) fn start(log: RelayLog) {
         .with_default(level.min(LevelFilter::WARN))
         .with_target("crdt_relay", level)
         .with_target("crdt_sync", replicas)
-        .with_target("crdt_sync::drive::relay", level);
+        .with_target("crdt_sync::relay", level);
     let lines = fmt::layer().with_writer(std::io::stderr).with_target(false);
     let registry = tracing_subscriber::registry();
     match log.format {

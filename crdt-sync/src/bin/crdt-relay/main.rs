@@ -175,7 +175,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
 
 /// The relay before this one may still be shutting down. Other faults of the store show at `/readyz`, as they may pass.
 async fn wait_for_store(relay: &Relay) -> Result<(), &'static str> {
-    let in_use = crdt_sync::StorageFault::InUse.to_string();
+    let in_use = crdt_sync::store::StorageFault::InUse.to_string();
     for _ in 0..60 {
         if !relay.ready().await.is_err_and(|why| why.ends_with(&in_use)) {
             return Ok(());

@@ -1,7 +1,8 @@
 //! What the data of a scope needs to take part in transactions.
 
 use crdt_core::types::RedCursor;
-use crdt_core::{Element, MvRegister, OrMap, Value};
+use crdt_core::values::Element;
+use crdt_core::{MvRegister, OrMap, Value};
 
 use super::flow::Stage;
 use crate::drive::core::Data;
@@ -32,7 +33,7 @@ pub trait Participant: Data {
     fn release(data: &mut Self::Cursor<'_>, part: &Self::Part);
 }
 
-/// The unfinished transactions of a scope. Declare a field of this type in a [`Red`](crdt_core::Red).
+/// The unfinished transactions of a scope. Declare a field of this type in a [`Red`](crdt_core::types::Red).
 pub type Transactions<P> = OrMap<TransactionId, MvRegister<InFlight<P>>>;
 
 /// The name of a transaction in all of its scopes. It is drawn at random.
@@ -67,7 +68,7 @@ impl<P: Element> Element for InFlight<P> {
         (self.stage == Stage::Committed, scopes, self.part.clone()).to_value()
     }
 
-    fn check_readable(&self, is_in_struct: bool) -> Result<(), crdt_core::Unreadable> {
+    fn check_readable(&self, is_in_struct: bool) -> Result<(), crdt_core::values::Unreadable> {
         self.part.check_readable(is_in_struct)
     }
 

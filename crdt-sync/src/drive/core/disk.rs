@@ -308,7 +308,7 @@ impl Task {
         let rows = batch.put.iter().chain(staged).map(|(_, bytes)| bytes.len() + 40).sum::<usize>();
         let rows = rows + batch.feed.values().flatten().map(Vec::len).sum::<usize>();
         let sets = [&batch.withdrawn, &batch.seen, &batch.received].into_iter().chain(&batch.frontier);
-        let runs = sets.map(crdt_core::DotSet::run_count).sum::<usize>();
+        let runs = sets.map(crdt_core::clocks::DotSet::run_count).sum::<usize>();
         let dots = runs + batch.remove.len() + batch.log_drop.len() + batch.retired.len();
         let rows = rows + batch.slot.iter().chain(&batch.checkpoints).map(Vec::len).sum::<usize>();
         rows + dots * 24 + batch.log_put.iter().map(|record| record.bytes.len() + 64).sum::<usize>()

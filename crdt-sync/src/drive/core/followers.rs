@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, Weak};
 
-use crdt_core::{Step, Value};
+use crdt_core::Value;
+use crdt_core::changes::Step;
 
 use super::Driver;
 use super::any::AnyReplica;

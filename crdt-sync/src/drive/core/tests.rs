@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crdt_core::{DotSet, DotStore, OrSet, Timestamp};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{OrSet, Timestamp};
 
 use super::*;
 use crate::drive::node::Node;
@@ -61,7 +63,7 @@ fn spread(node: &Node<Set>, peers: usize) -> bool {
 #[test]
 fn made_up_ids_and_claims_cost_bounded_memory() {
     let (node, received) = node_with_an_edit();
-    let foreign = (1..1_000).filter_map(|n| crdt_core::Dot::new(ReplicaId::from_u128(7), 2 * n));
+    let foreign = (1..1_000).filter_map(|n| crdt_core::clocks::Dot::new(ReplicaId::from_u128(7), 2 * n));
     let mut claims: DotSet = foreign.collect();
     claims.union_with(&received);
     for id in 1_000..1_100 {

@@ -4,8 +4,9 @@
 //! *whole field* arises when one result of a migration replaces another. Its edit is the only copy of the replaced
 //! data.
 
+use crdt_core::Document;
+use crdt_core::conflicts::Conflict;
 use crdt_core::plain::Shape;
-use crdt_core::{Conflict, Document};
 
 /// An application that never watches would else fill the store. Whole fields are few, and always have room.
 const EDITS_MAX: usize = 1_000;

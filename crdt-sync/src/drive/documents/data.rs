@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crdt_core::ReplicaId;
+use crdt_core::conflicts::Conflict;
 use crdt_core::plain::{self, Base, Snapshot};
-use crdt_core::{Conflict, ReplicaId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -111,7 +112,7 @@ impl<S: Schema> Doc<S> {
             let base = root.as_mut().view().map_or_else(|| snapshot_of(&S::default()), snapshot_of);
             let mut data = base.deserialize()?;
             f(&mut data);
-            Ok(plain::assign_rows(root, now, &base.base_for(&data)?, &Snapshot::of(&data)?)?)
+            Ok(crdt_core::internal::assign_rows(root, now, &base.base_for(&data)?, &Snapshot::of(&data)?)?)
         })
     }
 
@@ -134,7 +135,7 @@ impl<S: Schema> Doc<S> {
                 Some(last) => last.base.clone(),
                 None => base.base_for(data)?.into(),
             };
-            let conflicts = plain::save_rows(root, now, &mut next, &Snapshot::of(data)?)?;
+            let conflicts = crdt_core::internal::save_rows(root, now, &mut next, &Snapshot::of(data)?)?;
             saved = Some((next, conflicts));
             Ok(())
         });

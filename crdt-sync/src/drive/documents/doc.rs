@@ -9,7 +9,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crdt_core::{Causal, Conflict, DotSet, DotStore, Edit, Element, History, Mismatch, ReplicaId, Timestamp};
+use crdt_core::clocks::DotSet;
+use crdt_core::conflicts::{Conflict, Mismatch};
+use crdt_core::dot_store::DotStore;
+use crdt_core::undo::History;
+use crdt_core::values::Element;
+use crdt_core::{Causal, Edit, ReplicaId, Timestamp};
 
 use super::events::{DocEvents, Origin};
 use super::migrations::Migrations;

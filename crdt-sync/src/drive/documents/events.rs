@@ -4,7 +4,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use crdt_core::{Change, Conflict, Document, Migration, Mismatch, Step};
+use crdt_core::Document;
+use crdt_core::changes::{Change, Step};
+use crdt_core::conflicts::{Conflict, Mismatch};
+use crdt_core::migrations::Migration;
 
 use super::Status;
 use crate::drive::core::watch::Watch;

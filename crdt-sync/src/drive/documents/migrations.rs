@@ -4,8 +4,10 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use crdt_core::dot_store::DotStore;
+use crdt_core::migrations::{Migration, Migrator, Missed};
 use crdt_core::plain::Shape;
-use crdt_core::{Causal, DotStore, Merge as _, Migration, Migrator, Missed};
+use crdt_core::{Causal, Merge as _};
 
 use super::{Doc, Schema};
 use crate::drive::node::error::Error;

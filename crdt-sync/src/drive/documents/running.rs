@@ -11,8 +11,9 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use crdt_core::ReplicaId;
+use crdt_core::conflicts::Conflict;
 use crdt_core::plain::{Shape, Type};
-use crdt_core::{Conflict, ReplicaId};
 
 use super::Status;
 use super::conflicts::Unheard;
@@ -117,7 +118,7 @@ impl Running {
     /// Returns an edit that brings back the removed items around a path, if the replica remembers any. It is not
     /// generic, for the same reason as [`complete`](Self::complete).
     #[inline(never)]
-    pub(super) fn removed_around(replica: &AnyReplica, path: &[crdt_core::Step]) -> Option<Vec<u8>> {
+    pub(super) fn removed_around(replica: &AnyReplica, path: &[crdt_core::changes::Step]) -> Option<Vec<u8>> {
         replica.removed_around(path)
     }
 

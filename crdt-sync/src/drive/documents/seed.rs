@@ -3,8 +3,11 @@
 //! Such content is a *seed*. Each *part* of it is written under an id that is derived from its bytes, so equal parts
 //! from different devices merge into one.
 
-use crdt_core::plain::{Op, Patch, PlainError, Planner, Shape, Snapshot, Stored, Sweep, Type, View};
-use crdt_core::{Causal, Document, Kind, Merge as _, ReplicaId, Step, Timestamp, Writer};
+use crdt_core::changes::Step;
+use crdt_core::codec::Kind;
+use crdt_core::internal::{Op, Patch, Planner, Stored, Sweep, View};
+use crdt_core::plain::{PlainError, Shape, Snapshot, Type};
+use crdt_core::{Causal, Document, Merge as _, ReplicaId, Timestamp, Writer};
 use serde::Serialize;
 
 use super::Schema;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::conflicts::Unheard;
 use super::registry::Claim;

@@ -3,7 +3,10 @@
 use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crdt_core::{Archive, Causal, Migrator, Path, Retention};
+use crdt_core::Causal;
+use crdt_core::archive::{Archive, Retention};
+use crdt_core::changes::Path;
+use crdt_core::migrations::Migrator;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value as Json, json};
 use time::OffsetDateTime;

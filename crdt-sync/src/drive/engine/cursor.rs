@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Canonical as _, DotSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical as _;
 
 use super::wire::Reader;
 use crate::drive::core::Driver;

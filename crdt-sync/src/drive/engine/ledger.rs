@@ -9,7 +9,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::cursor::Cursor;

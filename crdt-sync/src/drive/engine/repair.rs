@@ -9,7 +9,7 @@
 
 use std::time::{Duration, Instant};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::EngineError;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::EngineError;
 use crate::drive::core::watch::Watch;

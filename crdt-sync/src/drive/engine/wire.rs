@@ -3,7 +3,8 @@
 //! A message has either frames with edits, or one *piece* of a *note*. A note is a parcel of edits or a request for
 //! some, and may be too long for one message.
 
-use crdt_core::{Canonical as _, DotSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical as _;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// One message of a log.

@@ -171,7 +171,7 @@ pub(crate) fn agree_on(protocol: &'static str, request: &Request, response: &mut
 /// service is dropped.
 ///
 /// The server also asks [voters](crate::Config::voters) for this node, as far as they are linked there and not here; see
-/// [`Replica::set_home`](crate::Replica::set_home). A node without voters takes those of a relay, once a call needs some.
+/// [`Replica::set_home`](crate::sans_io::Replica::set_home). A node without voters takes those of a relay, once a call needs some.
 ///
 /// # Panics
 /// If it is called outside a tokio runtime.

@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::reading::write_ids;
 use super::shared::Shared;

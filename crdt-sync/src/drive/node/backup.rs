@@ -89,7 +89,7 @@ impl Backup {
     ///
     /// # Errors
     /// If a file of that name exists, if it cannot be written, if this kind of store does not support backups
-    /// ([`Unsupported`](crate::StorageFault::Unsupported)), or if the node was closed before. The node is not affected.
+    /// ([`Unsupported`](crate::store::StorageFault::Unsupported)), or if the node was closed before. The node is not affected.
     pub fn wait(self) -> Result<(), NodeError> {
         self.outcome.wait(None, Outcome::take).unwrap_or(Err(NodeError::Closed))
     }

@@ -3,7 +3,7 @@
 //! A *parcel* is a string of bytes with edits, which can travel as a file. `carry` runs an export or import on the
 //! replica, unless the node is closed or its store has failed.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::shared::Shared;
 use super::{Node, Pending};
@@ -35,7 +35,7 @@ use crate::wire::ParcelError;
 /// ```
 impl<S: Data> Node<S> {
     /// Exports a request that says what this node has. A peer answers it with [`export`](Self::export). See
-    /// [`Replica::export_request`](crate::Replica::export_request).
+    /// [`Replica::export_request`](crate::sans_io::Replica::export_request).
     ///
     /// # Errors
     /// If the store has failed, or the request would not fit a frame.
@@ -44,7 +44,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Exports everything that the sender of this request lacks, including removals. Resolves to the parcel once all
-    /// edits in it are on disk here. See [`Replica::export`](crate::Replica::export).
+    /// edits in it are on disk here. See [`Replica::export`](crate::sans_io::Replica::export).
     ///
     /// # Errors
     /// If the bytes are not a valid request for this node's data, or the parcel would be too large.
@@ -61,7 +61,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Imports a parcel in one atomic step. Resolves to the dots that were new here once they are on disk. See
-    /// [`Replica::import`](crate::Replica::import).
+    /// [`Replica::import`](crate::sans_io::Replica::import).
     ///
     /// # Errors
     /// If the bytes are not a valid parcel for this node. Nothing has changed.

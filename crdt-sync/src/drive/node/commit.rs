@@ -169,7 +169,7 @@ impl<S: Data> Node<S> {
     /// [voters](crate::Config::voters), and on that of this node unless it is [stalled](NodeError::StoreStalled).
     ///
     /// This protects data that is written by commits alone. An [`edit`](Self::edit) waits for nobody, so what edits write may
-    /// change at the same time. Declare the data as [`Red`](crdt_core::Red), and such edits are refused.
+    /// change at the same time. Declare the data as [`Red`](crdt_core::types::Red), and such edits are refused.
     ///
     /// **Cost.** One round trip between voters and two flushes; another round trip if this node is not the voter that leads.
     /// A scope has one commit at a time. For thousands of them a second, take a database.

@@ -81,7 +81,7 @@ kinds! {
     crdt_core::plain::PlainError { _ => InvalidData, }
     #[cfg(feature = "documents")] crdt_core::plain::ConvertError { _ => InvalidData, }
     #[cfg(feature = "documents")] serde_json::Error { _ => InvalidData, }
-    crdt_core::ArchiveFull { _ => OverQuota, }
+    crdt_core::archive::ArchiveFull { _ => OverQuota, }
     crdt_core::DecodeError { error => if is_newer(error) { Incompatible } else { InvalidData }, }
     io::Error { error => if error.kind() == io::ErrorKind::InvalidInput { InvalidData } else { Storage }, }
     StorageError { error => of_store(error), }
@@ -104,7 +104,10 @@ kinds! {
 }
 
 fn is_newer(error: &crdt_core::DecodeError) -> bool {
-    matches!(error.kind, crdt_core::DecodeErrorKind::NewerKind(_) | crdt_core::DecodeErrorKind::NewerVersion(_))
+    matches!(
+        error.kind,
+        crdt_core::codec::DecodeErrorKind::NewerKind(_) | crdt_core::codec::DecodeErrorKind::NewerVersion(_)
+    )
 }
 
 fn of_store(error: &StorageError) -> ErrorKind {

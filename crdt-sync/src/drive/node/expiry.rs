@@ -5,7 +5,9 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crdt_core::{DotSet, DotStore, Edit, Timestamp};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Edit, Timestamp};
 
 use super::shared::Shared;
 use super::{Node, guarded};
@@ -59,8 +61,8 @@ impl<S: Data> Node<S> {
     ///
     /// A node whose clock is ahead by more than its wait removes keys early, for all replicas.
     ///
-    /// The maps may be fields of nested structs, or values of a [`GMap`](crdt_core::GMap), whose keys are then scanned. Maps
-    /// inside [`Red`](crdt_core::Red) data are left to your commits. If the data has no other map, the call does not compile.
+    /// The maps may be fields of nested structs, or values of a [`GMap`](crdt_core::types::map::GMap), whose keys are then scanned. Maps
+    /// inside [`Red`](crdt_core::types::Red) data are left to your commits. If the data has no other map, the call does not compile.
     pub fn expire_keys(&self) -> Expiry
     where
         for<'a> S::Cursor<'a>: AsMut<Edit<'a, S>>,

@@ -16,7 +16,7 @@ use crate::storage::{FeedCursor, FeedEntry, FeedError};
 use crate::types::Now;
 
 impl<S: Data> Node<S> {
-    /// Waits for entries of the [`Feed`](crate::Feed) after a cursor. It resolves to the oldest ones, at most `count_max`,
+    /// Waits for entries of the [`Feed`](crate::feed::Feed) after a cursor. It resolves to the oldest ones, at most `count_max`,
     /// or to none when the time is over. They are on disk, so a crash of this node can't take them back.
     ///
     /// ```

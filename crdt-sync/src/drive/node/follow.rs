@@ -46,7 +46,7 @@ impl<S: Data> Node<S> {
     /// ```
     ///
     /// A path consists of the stored names of fields, keys of maps, an element of a set, and the
-    /// [ids](crdt_core::Dot::to_id) of items and nodes. To mix types, write `[Value::from("hits"), Value::from(7)]`. The place
+    /// [ids](crdt_core::clocks::Dot::to_id) of items and nodes. To mix types, write `[Value::from("hits"), Value::from(7)]`. The place
     /// need not exist yet.
     ///
     /// A follower of an item or node also wakes when others of its list or tree are inserted, moved or removed. A path into

@@ -23,7 +23,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crdt_core::types::RedCursor;
-use crdt_core::{Element, MvRegister, OrMap, ReplicaId, Value};
+use crdt_core::values::Element;
+use crdt_core::{MvRegister, OrMap, ReplicaId, Value};
 
 pub(crate) use self::term::Seen;
 use self::term::{Moment, Term};
@@ -38,7 +39,7 @@ use crate::drive::core::watch::Watch;
 use crate::model::{Erased, with_editor};
 use crate::types::{NodeError, Outcome, Steady};
 
-/// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::Red) for
+/// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::types::Red) for
 /// [`Node::lease`].
 pub type Leases = OrMap<String, MvRegister<Holder>>;
 
@@ -451,9 +452,9 @@ mod tests {
     use crate::storage::MemoryStorage;
     use crate::types::{Config, EditError, ScopeId};
 
-    crdt_core::fields! { struct Office { jobs: crdt_core::Red<Leases> } }
+    crdt_core::fields! { struct Office { jobs: crdt_core::types::Red<Leases> } }
 
-    fn jobs<'a>(office: &'a mut <Office as crdt_core::DotStore>::Cursor<'_>) -> RedCursor<'a, Leases> {
+    fn jobs<'a>(office: &'a mut <Office as crdt_core::dot_store::DotStore>::Cursor<'_>) -> RedCursor<'a, Leases> {
         office.jobs()
     }
 

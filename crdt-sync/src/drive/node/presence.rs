@@ -8,8 +8,9 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::codec::DEPTH_MAX;
-use crdt_core::{Canonical as _, Element, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::codec::{Canonical as _, DEPTH_MAX};
+use crdt_core::values::Element;
 
 use self::room::Room;
 use super::Node;
@@ -97,7 +98,7 @@ impl<P: Element> Presence<P> {
     ///
     /// # Errors
     /// [`PresenceError::TooLarge`], or [`PresenceError::Node`] if the state does not
-    /// [read back](crate::EditError::Unreadable). The former state stays.
+    /// [read back](crate::sans_io::EditError::Unreadable). The former state stays.
     pub fn set(&self, state: impl Into<P>) -> Result<(), PresenceError> {
         let state: P = state.into();
         let refusal = |unreadable| NodeError::Refused(crdt_core::EditError::from(unreadable).into());

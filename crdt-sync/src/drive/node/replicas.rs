@@ -22,7 +22,7 @@ use crate::types::{EditError, NodeError, Outcome, Receipt, Ticket};
 impl<S: Data> Node<S> {
     /// Lists the other replicas that this node knows of, without the retired ones.
     ///
-    /// If edits fail with [`WindowFull`](crate::EditError::WindowFull), the list shows who [`lacks`](ReplicaStatus::lacks) them.
+    /// If edits fail with [`WindowFull`](crate::sans_io::EditError::WindowFull), the list shows who [`lacks`](ReplicaStatus::lacks) them.
     #[must_use]
     pub fn replicas(&self) -> Vec<ReplicaStatus> {
         self.core.replicas()
@@ -51,7 +51,7 @@ impl<S: Data> Node<S> {
     /// Its edits stay.
     ///
     /// A replica that was retired by mistake loses no edit. It takes a fresh id when it connects again, and leaves the rights of
-    /// its [bounded counters](crdt_core::BoundedCounter) behind.
+    /// its [bounded counters](crdt_core::types::counter::BoundedCounter) behind.
     ///
     /// The result is [`EditError::InUse`] for a voter, and for this node: call [`leave_for_good`](Self::leave_for_good).
     pub fn retire(&self, replica: ReplicaId) -> Pending<()> {

@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crdt_core::BoundedCounter;
+use crdt_core::types::counter::BoundedCounter;
 
 use super::Node;
 use super::shared::Shared;

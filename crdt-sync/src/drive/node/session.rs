@@ -11,7 +11,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::acking::AckError;
 use super::reading::{Answer, ReadError, read};

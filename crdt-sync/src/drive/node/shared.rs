@@ -6,8 +6,10 @@ use std::cell::Cell;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use crdt_core::clocks::DotSet;
+use crdt_core::conflicts::Conflict;
+use crdt_core::migrations::Migrator;
 use crdt_core::plain::Shape;
-use crdt_core::{Conflict, DotSet, Migrator};
 
 use super::acking::Home;
 use super::commit::Turns;

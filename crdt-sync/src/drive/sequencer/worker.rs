@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::Sequencer;
 use crate::drive::core::any::AnyReplica;
@@ -162,7 +162,7 @@ impl Worker {
         if head < here {
             return Err(SequencerError::Behind { head, here });
         }
-        if head > crdt_core::COUNTER_MAX {
+        if head > crdt_core::internal::COUNTER_MAX {
             return Err(SequencerError::damaged("the head is above all counters"));
         }
 

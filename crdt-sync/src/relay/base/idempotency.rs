@@ -12,7 +12,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use crdt_core::Dot;
+use crdt_core::clocks::Dot;
 
 use crate::storage::{Batch, Loaded};
 

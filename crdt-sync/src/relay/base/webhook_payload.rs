@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;

@@ -1,6 +1,6 @@
 //! The table `[versions]`.
 
-use crdt_core::Retention;
+use crdt_core::archive::Retention;
 use serde::Deserialize;
 
 /// Has a relay keep past versions of its documents. The [HTTP API](super::RelayApi) serves them.

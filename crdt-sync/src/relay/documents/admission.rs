@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::{Document, Dot};
+use crdt_core::Document;
+use crdt_core::clocks::Dot;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::statistics::{EMPTY_BYTES, state_bytes};

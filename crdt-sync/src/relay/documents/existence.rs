@@ -1,6 +1,8 @@
 //! Whether a document exists. A relay writes the field of the voters by itself, so that field does not count.
 
-use crdt_core::{Document, DotSet, DotStore as _};
+use crdt_core::Document;
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore as _;
 
 use super::versions::State;
 

@@ -11,8 +11,9 @@ pub(crate) mod history;
 
 use std::sync::Arc;
 
+use crdt_core::archive::Archive;
 use crdt_core::codec::DecodeLimits;
-use crdt_core::{Archive, Causal, Document};
+use crdt_core::{Causal, Document};
 
 use super::admission::Admission;
 use crate::drive::core::random::random;

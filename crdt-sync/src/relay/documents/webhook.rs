@@ -14,7 +14,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use metrics::gauge;
 use ring::digest::{SHA256, digest};
 use ring::hmac;

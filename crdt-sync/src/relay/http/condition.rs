@@ -3,7 +3,9 @@
 //! A document's tag is a hash of its *live dots*, the ids of the entries that it holds now. The field in which the
 //! library lists the voters is left out of it.
 
-use crdt_core::{Document, DotSet, DotStore as _};
+use crdt_core::Document;
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore as _;
 use hyper::HeaderMap;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,12 @@
 //! The planner collects the writes of an operation without making them. The functions here walk down the operation's
 //! path: `now` is a view of the present data at the place that they have reached, and `act` is what to do at its end.
 
-use crdt_core::plain::{Op, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
-use crdt_core::{EditError, Extent, Kind, Node, Parent, Splice, Step, Value};
+use crdt_core::changes::{Extent, Splice, Step};
+use crdt_core::codec::Kind;
+use crdt_core::internal::{Op, Planner, Stored, View};
+use crdt_core::plain::{PlainError, PlainErrorKind, Snapshot, Type};
+use crdt_core::types::tree::Parent;
+use crdt_core::{EditError, Node, Value};
 use serde_json::Value as Json;
 
 use super::read;

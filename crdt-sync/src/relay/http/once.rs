@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use crdt_core::{Document, Dot};
+use crdt_core::Document;
+use crdt_core::clocks::Dot;
 use serde::{Deserialize, Serialize};
 
 use super::Api;

@@ -1,8 +1,11 @@
 //! The body of a patch: a schema and operations, which make one edit or none.
 
+use crdt_core::changes::Step;
+use crdt_core::clocks::Dot;
 use crdt_core::codec::NAME_BYTES_MAX;
-use crdt_core::plain::{Planner, Stored, Sweep, View, spell_id};
-use crdt_core::{Document, Dot, Edit, Parent, Step, Timestamp};
+use crdt_core::internal::{Planner, Stored, Sweep, View, spell_id};
+use crdt_core::types::tree::Parent;
+use crdt_core::{Document, Edit, Timestamp};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

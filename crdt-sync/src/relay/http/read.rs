@@ -1,7 +1,9 @@
 //! A document as JSON, like a snapshot in JavaScript without its empty fields.
 
-use crdt_core::plain::{Shape, Stored, Type, View};
-use crdt_core::{Document, Migration};
+use crdt_core::Document;
+use crdt_core::internal::{Stored, View};
+use crdt_core::migrations::Migration;
+use crdt_core::plain::{Shape, Type};
 use serde_json::Value as Json;
 
 /// Converts a document to JSON by `schema`. Without one, the stored kinds decide, and fields that a migration has

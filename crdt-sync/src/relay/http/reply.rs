@@ -5,7 +5,7 @@ use std::fmt::Display;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use crdt_core::codec::Checked;
+use crdt_core::internal::Checked;
 use hyper::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};

@@ -1,7 +1,10 @@
 //! The results of a patch's operations, for its answer.
 
-use crdt_core::plain::{Patch, Shape, Snapshot};
-use crdt_core::{Conflict, ConflictKind, Kind, Step};
+use crdt_core::changes::Step;
+use crdt_core::codec::Kind;
+use crdt_core::conflicts::{Conflict, ConflictKind};
+use crdt_core::internal::Patch;
+use crdt_core::plain::{Shape, Snapshot};
 use serde_json::{Value as Json, json};
 
 use super::reply::Reply;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crdt_core::Document;
+use crdt_core::codec::Kind;
 use crdt_core::plain::{self, Format, Shape};
-use crdt_core::{Document, Kind};
 use serde::{Deserialize, Serialize};
 
 use super::reply::Reply;

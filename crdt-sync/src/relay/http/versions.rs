@@ -15,9 +15,13 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use crdt_core::Document;
+use crdt_core::changes::{Path, Step};
+use crdt_core::clocks::DotSet;
 use crdt_core::codec::DEPTH_MAX;
+use crdt_core::dot_store::DotStore as _;
+use crdt_core::migrations::Migration;
 use crdt_core::plain::{Shape, Type};
-use crdt_core::{Document, DotSet, DotStore as _, Migration, Path, Step};
 use futures_util::FutureExt as _;
 use serde_json::{Value as Json, json};
 

@@ -5,7 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crdt_core::{Causal, Document, DotStore as _};
+use crdt_core::dot_store::DotStore as _;
+use crdt_core::{Causal, Document};
 
 use super::content::{Content, Replay};
 use super::direct::{Deletion, Direct, Reading, store_of};
@@ -21,8 +22,7 @@ use crate::model::{Erased, Holds, data_type};
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::stores::permissions::{create_folder, give_to_folder_owner};
-use crate::stores::redb::{RedbStorage, Rescued};
-use crate::stores::redb::{free_name, intact_state, salvaged, state_of};
+use crate::stores::redb::{RedbStorage, Rescued, free_name, intact_state, salvaged, state_of};
 use crate::types::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::content::Replay;
 use super::entry::Entry;

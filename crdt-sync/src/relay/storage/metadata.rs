@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::WriteMetadata;
 use super::claims::Claims;

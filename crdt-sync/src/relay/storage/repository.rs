@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::claims::Claims;
 use super::document::DocumentStorage;

@@ -7,7 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 use quickcheck::{Arbitrary as _, Gen};
 use rusqlite::Connection;
 
@@ -20,8 +21,7 @@ use super::{Trust, wait};
 use crate::drive::core::disk::Store as _;
 use crate::relay::config::RelayConfig;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
-use crate::stores::redb::RedbStorage;
-use crate::stores::redb::{AnyBatch, meta};
+use crate::stores::redb::{AnyBatch, RedbStorage, meta};
 use crate::stores::restore_marker::forget_memo;
 use crate::types::{Own, ScopeId, StorageError, StorageFault};
 

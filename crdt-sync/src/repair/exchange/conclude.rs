@@ -11,7 +11,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::super::incoming::{Conclusion, Outcome};
 use super::super::send::Sender;

@@ -10,7 +10,7 @@
 //! writer. The *stage* keeps entries that have arrived but are not merged yet, so that a later repair need not fetch
 //! them again.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::super::plan::{Sizes, choose};
 use super::super::send::{Sender, SentSketch, Stop};

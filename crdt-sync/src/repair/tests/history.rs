@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crdt_core::{Counter, DotSet, DotStore, MvRegister, OrMap, OrSet};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Counter, MvRegister, OrMap, OrSet};
 use crdt_test_cases::few_or_full;
 
 use super::node::{Item, World};

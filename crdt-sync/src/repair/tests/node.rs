@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use crdt_core::{Causal, Delta, Dot, DotSet, DotStore, Merge, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Delta, Merge, ReplicaId, Writer};
 
 use crate::repair::{LogIndex, RepairAction, Repairs, View, join_frontiers};
 use crate::sketch::{LiveSketch, SketchKey};

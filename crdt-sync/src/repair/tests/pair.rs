@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crdt_core::{Delta, DotSet, Merge, OrSet, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Delta, Merge, OrSet, ReplicaId};
 use crdt_test_cases::few_or_full;
 
 use super::history::{Edited, Nested};

@@ -11,8 +11,9 @@
 //! `voting.group()`, and `view.slot()` is the number of the last one here. The list of voters is *sealed* while it
 //! changes.
 
-use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::small::Nested as _;
 
 use super::{Aim, Calls, Waiting};
 use crate::replica::roster::Known;

@@ -8,8 +8,9 @@
 
 use core::time::Duration;
 
-use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::small::Nested as _;
 
 use super::answer::WITHIN_MS_MAX;
 use super::{Aim, Calls, Context, Waiting};

@@ -5,7 +5,7 @@
 
 use core::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::view::View;

@@ -14,7 +14,8 @@
 //! A *call* is a read or a wait for acknowledgements, and its `Aim` says when it is complete. A voter's `Age` records
 //! how fresh the data here is, compared with that voter. In a large group, *far* links carry no routine announcements.
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::age::{Age, is_bounded};
 use super::answer::WITHIN_MS_MAX;

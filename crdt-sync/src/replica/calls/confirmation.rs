@@ -1,4 +1,4 @@
-//! Asks the voters on behalf of a program that polls [`Achieved::committed`](crate::Achieved::committed).
+//! Asks the voters on behalf of a program that polls [`Achieved::committed`](crate::consistency::Achieved::committed).
 //!
 //! Gossip can't show that data is committed, because it may be about former voters. So a poll that finds only gossip leaves a
 //! request here, and the next input or timeout turns that into a question.
@@ -9,7 +9,7 @@
 
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::achieved::Evidence;
 use super::{Aim, Calls, Context};

@@ -16,7 +16,8 @@
 
 use core::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::links::peer::{Peer, Rank};

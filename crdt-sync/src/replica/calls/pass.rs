@@ -15,7 +15,8 @@
 
 use core::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::answer::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
 use super::{Action, Aim, Calls, Context};

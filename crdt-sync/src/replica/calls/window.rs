@@ -7,8 +7,8 @@
 
 use core::time::Duration;
 
-use crdt_core::small::Sort as _;
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::Sort as _;
 
 use super::{Calls, Context};
 use crate::replica::view::View;

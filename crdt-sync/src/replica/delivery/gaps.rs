@@ -9,7 +9,7 @@
 
 use core::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::replica::view::View;
 use crate::types::{Now, PeerId, Steady};

@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::{BTreeMap, BTreeSet};
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::{BTreeMap, BTreeSet};
 
 use crate::model::Model;
 use crate::types::few::Few;

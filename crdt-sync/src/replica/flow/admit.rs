@@ -16,7 +16,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::connect::HELLO;
 use crate::model::{DeltaOps as _, Model, StateOps as _};

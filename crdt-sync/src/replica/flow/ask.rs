@@ -11,7 +11,7 @@
 //! *Voters* are the servers that form quorums and put *commits* in order. When they change, their list is *sealed*, and
 //! a *handover* collects what they have. `DECIDES` is false in the small build for browsers, which never votes.
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
@@ -153,7 +153,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Asks others to confirm that they have these dots on disk, and so everything that the edits were based on.
-    /// [`Event::Answered`](crate::Event::Answered) brings the [`Receipt`](crate::Receipt), by `by` at the latest. Right
+    /// [`Event::Answered`](crate::Event::Answered) brings the [`Receipt`](crate::consistency::Receipt), by `by` at the latest. Right
     /// after an edit, [`newest`](Self::newest) is the dot to ask for.
     ///
     /// The replica first closes the open record. The call then takes one round trip, a flush at the other replicas, and

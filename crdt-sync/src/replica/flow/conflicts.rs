@@ -9,8 +9,10 @@
 
 use core::any::Any;
 
+use crdt_core::changes::Step;
+use crdt_core::clocks::DotSet;
+use crdt_core::conflicts::{Conflict, ConflictWatch, Sender};
 use crdt_core::plain::Shape;
-use crdt_core::{Conflict, ConflictWatch, DotSet, Sender, Step};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;

@@ -12,7 +12,7 @@
 //! store. Peers remember it, and the `rescue` part tells a writer of its earlier ones, so that it notices if its store
 //! was restored from an older copy.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;

@@ -14,7 +14,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::delivery::Outgoing;

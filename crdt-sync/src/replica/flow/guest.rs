@@ -9,7 +9,11 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{Authors, COUNTER_MAX, Causal, Document, Dot, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::archive::Authors;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::COUNTER_MAX;
+use crdt_core::{Causal, Document, ReplicaId, Writer};
 
 use super::edit::own_run_of;
 use super::receive::News;

@@ -87,7 +87,7 @@ impl<S: Model> Replica<S> {
         &mut self,
         from: PeerId,
         parcel: &[u8],
-        dots: &crdt_core::DotSet,
+        dots: &crdt_core::clocks::DotSet,
         now: Now,
     ) -> Result<(), crate::wire::ParcelError> {
         if dots.is_subset(self.journal.received()) && dots.is_disjoint(&self.rescue.reissuable(&self.state)) {

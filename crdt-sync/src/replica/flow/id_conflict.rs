@@ -14,7 +14,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotRun, DotSet, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotRun, DotSet};
+use crdt_core::{ReplicaId, Writer};
 
 use super::receive::News;
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
@@ -431,7 +432,7 @@ impl<S: Model> Replica<S> {
     /// Lets a replica from [`open_state`](Self::open_state) [issue its edits again](crate::Event::Reissued). Call it once the
     /// replica has its id, before its first edit and its first link, and then [`flush`](Self::flush). In return, the driver must:
     ///
-    /// - make its store forget [`Batch::withdrawn`](crate::Batch::withdrawn), and replace the entries that this batch puts;
+    /// - make its store forget [`Batch::withdrawn`](crate::store::Batch::withdrawn), and replace the entries that this batch puts;
     /// - store [`unsent`](Self::unsent) with each batch that has `checkpoints`, and pass it here after the next opening;
     /// - call [`show_edits`](Self::show_edits) before it hands the state to anybody;
     /// - answer [`asks_for_readers`](Self::asks_for_readers), if the store `is_shared` with other replicas.

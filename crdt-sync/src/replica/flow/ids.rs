@@ -11,7 +11,8 @@
 //! A *repair* is an anti-entropy session. A peer that has completed one has brought all that it had, and so is a
 //! *witness* for the former id. A *home* is the server through which a client syncs.
 
-use crdt_core::{Dot, DotSet, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{ReplicaId, Writer};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
@@ -296,7 +297,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Continues under an id from [`Event::Lent`]. Until all earlier edits under this id have arrived, new edits are refused
-    /// with [`Frozen`](crate::EditError::Frozen).
+    /// with [`Frozen`](crate::sans_io::EditError::Frozen).
     pub fn adopt_lent(&mut self, replica: ReplicaId, next: u64, now: Now) {
         self.commit(now);
         self.identity.note_borrowed(replica);

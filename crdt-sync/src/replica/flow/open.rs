@@ -9,7 +9,9 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, DotSet, DotStore, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, ReplicaId};
 
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, data_type};
 use crate::replica::Replica;
@@ -161,7 +163,7 @@ impl<S: Model> Replica<S> {
             order: Order::load(state.data_type(), loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
-            outline: crdt_core::Outline::Nothing,
+            outline: crdt_core::internal::Outline::Nothing,
             quota: Quota::default(),
             #[cfg(feature = "drive")]
             group: Box::default(),

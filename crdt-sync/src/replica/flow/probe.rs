@@ -1,6 +1,6 @@
 //! Shows the simulator the internals of a replica that its checks need.
 
-use crdt_core::Dot;
+use crdt_core::clocks::Dot;
 
 use crate::model::Model;
 use crate::replica::Replica;

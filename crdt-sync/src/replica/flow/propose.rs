@@ -14,7 +14,9 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Causal, Delta, DotStore, Draft, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::Draft;
+use crdt_core::{Causal, Delta, Writer};
 
 use super::receive::News;
 use crate::model::{DeltaOps, Edited, Editor, Effect, Model, StateOps as _};
@@ -122,7 +124,7 @@ impl<S: Model> Replica<S> {
         Ok(Some(call))
     }
 
-    /// Waits again for a commit that was [`Undecided`](crate::Outcome::Undecided), by the call that [`propose`](Self::propose) gave
+    /// Waits again for a commit that was [`Undecided`](crate::sans_io::Outcome::Undecided), by the call that [`propose`](Self::propose) gave
     /// it. This call has an answer of its own, by `by`. If it is undecided again though voters are linked, nobody remembers
     /// what became of the commit: look into the data.
     ///

@@ -15,7 +15,8 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;

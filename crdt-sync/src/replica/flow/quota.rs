@@ -12,7 +12,7 @@
 //! present size of the data if that is larger. A repair opens with a `Hello`, and a large one runs as a *transfer*,
 //! which its sender offers first. `Have` announces dots without their records.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{DeltaOps as _, Model};
 use crate::replica::Replica;

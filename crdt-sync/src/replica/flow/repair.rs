@@ -16,7 +16,9 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{DotSet, Moves, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::Moves;
 
 use super::conflicts::Arrival;
 use super::receive::News;

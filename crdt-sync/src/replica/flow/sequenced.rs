@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::receive::News;
 use crate::model::Model;

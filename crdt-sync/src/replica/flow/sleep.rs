@@ -10,7 +10,7 @@ mod inputs;
 
 use std::collections::VecDeque;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use self::inputs::Input;
 use crate::model::{DataType, Model, StateOps as _};
@@ -75,7 +75,7 @@ pub(crate) struct Sleeping<S: Model> {
     quota: Quota,
     #[cfg(feature = "drive")]
     group: Box<crate::replica::group::Group>,
-    outline: crdt_core::Outline,
+    outline: crdt_core::internal::Outline,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

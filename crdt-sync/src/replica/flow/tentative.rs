@@ -5,7 +5,10 @@
 
 use core::fmt;
 
-use crdt_core::{Delta, DotSet, DotStore, HybridClock, Merge as _, Report, Reporting, Rollback};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::{Report, Reporting, Rollback};
+use crdt_core::{Delta, HybridClock, Merge as _};
 
 use super::edit::EditSize;
 use crate::model::with_editor;

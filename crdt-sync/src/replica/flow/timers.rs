@@ -11,7 +11,8 @@
 //! holds records whose causes are missing. A *dormant* replica was silent for so long that stability no longer waits
 //! for it.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;

@@ -1,7 +1,7 @@
 //! Collects the paths that edits and merges write to, while the application *follows* a path: it wants to be told when
 //! the data there changes. The driver takes the paths, and wakes those followers.
 
-use crdt_core::Path;
+use crdt_core::changes::Path;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;

@@ -2,7 +2,11 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore};
+use crdt_core::changes::Change;
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{Causal, Delta};
 
 use crate::model::with_editor;
 use crate::replica::Replica;
@@ -43,7 +47,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Edits the data like [`edit`](Self::edit), and also returns what a reader sees differently. Use it where you cannot know
-    /// that, as with the undo of a [`History`](crdt_core::History). It reads each place that it writes before and after.
+    /// that, as with the undo of a [`History`](crdt_core::undo::History). It reads each place that it writes before and after.
     ///
     /// # Errors
     /// As [`edit`](Self::edit).
@@ -96,11 +100,11 @@ impl<S: DotStore> Replica<S> {
     ///
     /// [`Event::Answered`](crate::Event::Answered) tells by `by`, at the latest, what became of it:
     ///
-    /// * [`Committed`](crate::Outcome::Committed): it has taken effect here, and a majority of the voters has it;
-    /// * [`Passed`](crate::Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
+    /// * [`Committed`](crate::sans_io::Outcome::Committed): it has taken effect here, and a majority of the voters has it;
+    /// * [`Passed`](crate::sans_io::Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
     ///   Nothing of it ever takes effect. Propose again: the closure then sees the new state;
-    /// * [`Undecided`](crate::Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
-    /// * [`NoMajority`](crate::Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
+    /// * [`Undecided`](crate::sans_io::Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
+    /// * [`NoMajority`](crate::sans_io::Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
     ///
     /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
     /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
@@ -109,7 +113,7 @@ impl<S: DotStore> Replica<S> {
     /// Without configured voters, ask for that level first, too: it waits until a home has [named some](Self::seek_voters).
     ///
     /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
-    /// [`BoundedCounter`](crdt_core::BoundedCounter), whose rights belong to replicas.
+    /// [`BoundedCounter`](crdt_core::types::counter::BoundedCounter), whose rights belong to replicas.
     ///
     /// Costs two flushes and one round trip at the voter that leads, and another round trip elsewhere. Each voter is sent
     /// the record twice, and some 60 bytes.

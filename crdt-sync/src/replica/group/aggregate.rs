@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::wire::group::Update;
 use crate::wire::prefix::from_the_first;

@@ -15,7 +15,7 @@
 use core::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_core::small::xxh3_64;
+use crdt_core::internal::small::xxh3_64;
 
 use super::{Action, Context, Group};
 use crate::replica::links::peer::{Lane, Peer};

@@ -7,7 +7,7 @@
 
 use core::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use crate::replica::delivery::routes::Routes;
 use crate::replica::view::View;

@@ -12,7 +12,8 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::aggregate::Aggregate;
 use super::{Action, Context, Group, plan};

@@ -22,7 +22,8 @@
 use core::time::Duration;
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, ReplicaId, Writer};
+use crdt_core::clocks::DotSet;
+use crdt_core::{ReplicaId, Writer};
 
 use super::Identity;
 use crate::replica::roster::Roster;

@@ -12,7 +12,8 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::Identity;
 use crate::types::{Config, Event, Now, Role, Steady};

@@ -8,7 +8,8 @@
 //!
 //! An *opening* is one run of a replica on its store, named by a random nonce.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::replica::roster::Roster;
 use crate::storage::Meta;

@@ -8,7 +8,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId, Timestamp, Writer};
+use crdt_core::clocks::DotSet;
+use crdt_core::{ReplicaId, Timestamp, Writer};
 
 use super::{Disk, Journal, Pending};
 use crate::model::Model;

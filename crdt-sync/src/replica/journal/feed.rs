@@ -1,7 +1,9 @@
 //! Writes changes to the *change feed*: a stored queue of what readers see differently, for a consumer such as a search
 //! index.
 
-use crdt_core::{Change, DotSet, Moves};
+use crdt_core::changes::Change;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::Moves;
 
 use super::Journal;
 use crate::model::{DeltaOps as _, Model, StateOps as _};

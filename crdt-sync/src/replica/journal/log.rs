@@ -7,9 +7,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crdt_core::small::BTreeMap;
-use crdt_core::small::Nested as _;
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::internal::small::{BTreeMap, Nested as _};
 
 use crate::model::Model;
 use crate::repair::LogIndex;
@@ -307,7 +307,8 @@ impl<S: Model> Log<S> {
 mod tests {
     use super::*;
     use crate::wire::Payload;
-    use crdt_core::{Delta, Dot, OrSet, ReplicaId, Timestamp};
+    use crdt_core::clocks::Dot;
+    use crdt_core::{Delta, OrSet, ReplicaId, Timestamp};
 
     const A: ReplicaId = ReplicaId::from_u128(1);
     const B: ReplicaId = ReplicaId::from_u128(2);

@@ -3,7 +3,7 @@
 //! A long message travels in several frames, its *parts*. A *postmark* on a frame names the run of the replica that
 //! made its edits. Each end of a link first sends its *introduction*.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::Links;
 use crate::model::{DataType, Model};

@@ -2,7 +2,7 @@
 //! one only those of its two ends, and a *far* one none. The near links are cached, so that an edit costs nothing for
 //! the others.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::Links;
 use super::peer::Lane;

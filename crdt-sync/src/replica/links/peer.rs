@@ -10,7 +10,8 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use crate::types::few::Few;
 use crate::types::schedule::Allowance;

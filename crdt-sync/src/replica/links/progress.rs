@@ -10,7 +10,8 @@
 use core::time::Duration;
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::Links;
 use super::peer::{ROUTES_MAX, SentRow};

@@ -9,7 +9,8 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};

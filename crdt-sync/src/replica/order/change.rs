@@ -8,7 +8,8 @@
 //! then activates the new voters, or keeps the old ones if time has run out. A store is *in doubt* while it may be an
 //! older copy.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::{Context, Order};
 use crate::model::Model;

@@ -21,7 +21,7 @@ mod sequenced;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
+use crdt_core::internal::small::Nested as _;
 
 use super::turns::Turns;
 use super::{Action, Context, Order};
@@ -76,7 +76,7 @@ struct Proposal<S: Model> {
     forgotten_by: Vec<PeerId>,
     /// With a sequencer: all that was here when the record was made.
     #[cfg(feature = "drive")]
-    past: crdt_core::DotSet,
+    past: crdt_core::clocks::DotSet,
 }
 
 impl<S: Model> Proposal<S> {

@@ -6,7 +6,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Dot, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::Dot;
 
 use super::{Action, Context, Order};
 use crate::model::Model;

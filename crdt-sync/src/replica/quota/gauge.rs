@@ -6,7 +6,10 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{Change, DotSet, Kind, Moves, Observed, Outline};
+use crdt_core::changes::{Change, Observed};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Kind;
+use crdt_core::internal::{Moves, Outline};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::Amount;

@@ -3,7 +3,7 @@
 //! The *gauge* estimates that size. Far below the limit there is *ample* room, and edits count with a cheap upper
 //! bound. Some types remove by adding a *tombstone*, so there is *spare* room above the limit for those.
 
-use crdt_core::Moves;
+use crdt_core::internal::Moves;
 
 use super::Excess;
 use super::gauge::{Gauge, Growth, Measure, adds_only_tombstones};

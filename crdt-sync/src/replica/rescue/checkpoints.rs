@@ -10,7 +10,8 @@
 //! checkpoints := (replica (16) · counter of the first dot (8) · length (8) · running totals, as a delta)*
 //! ```
 
-use crdt_core::{Dot, DotSet, ReplicaId, Writer};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{ReplicaId, Writer};
 
 use crate::model::{CheckpointOps as _, DataType, DeltaOps as _, Model, StateOps as _};
 

@@ -7,7 +7,9 @@
 //! *checkpoint* marks where the unsent edits of one run begin. Edits that have left can only be *watched* for such a
 //! clash (`watch.rs`).
 
-use crdt_core::{Delta, Dot, DotStore, ReplicaId};
+use crdt_core::clocks::Dot;
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Delta, ReplicaId};
 
 use super::checkpoints::{Checkpoints, restore};
 use super::reissue::Reissue;
@@ -17,7 +19,7 @@ use crate::replica::view::View;
 use crate::types::Own;
 use crate::wire::Record;
 
-/// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::Replica::guard_edits).
+/// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::sans_io::Replica::guard_edits).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Unsent<S: Model> {
@@ -25,7 +27,7 @@ pub struct Unsent<S: Model> {
     pub first: Dot,
     /// The [hash](Record::hash64) of its record.
     pub hash: u64,
-    /// The writer's [running totals](crdt_core::Checkpoint::totals) before it.
+    /// The writer's [running totals](crdt_core::internal::Checkpoint::totals) before it.
     pub totals: S::Delta,
 }
 

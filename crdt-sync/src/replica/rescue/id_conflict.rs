@@ -22,7 +22,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::peek::Peek;
 use super::peek::Sight;

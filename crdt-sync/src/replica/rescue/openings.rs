@@ -1,6 +1,6 @@
 //! A proof that a store was put back, which needs no file system and no log.
 //!
-//! Each opening of a store draws a nonce, [`Open::instance`](crate::Open::instance). The store keeps the nonces of its last
+//! Each opening of a store draws a nonce, [`Open::instance`](crate::types::Open::instance). The store keeps the nonces of its last
 //! openings, each with the counter at which it began. Whoever gets an edit from its writer also learns the nonce, and remembers
 //! how far that opening has got. If the writer hears this later and does not know it, its store is an older copy. It gives up
 //! the id.
@@ -20,7 +20,8 @@
 //! their last counter. *Hearsay* is an opening that somebody other than its writer has named. A *repair* is an
 //! anti-entropy session, and a *parcel* holds its data as one byte string.
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::Model;

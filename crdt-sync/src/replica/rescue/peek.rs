@@ -7,7 +7,8 @@
 //! store. If so, the own edits *move* to a fresh id if they still can. A *running total* is a writer's entry in a
 //! counter, which includes its earlier increments.
 
-use crdt_core::{Dot, DotSet, Writer};
+use crdt_core::Writer;
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};

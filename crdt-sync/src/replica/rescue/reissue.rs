@@ -11,7 +11,8 @@
 //! A *clash* is two different edits under one dot. `faulty!` is false outside tests, where it switches on a deliberate
 //! bug.
 
-use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotRun, DotSet};
 
 use super::checkpoints::Checkpoints;
 use super::{Action, Context, Rescue};

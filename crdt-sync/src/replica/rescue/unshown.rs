@@ -17,7 +17,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotSet, Writer};
+use crdt_core::Writer;
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::{DeltaOps as _, Model, StateOps as _};

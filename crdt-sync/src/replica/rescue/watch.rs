@@ -11,7 +11,7 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::journal::log::Log;

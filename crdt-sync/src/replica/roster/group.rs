@@ -9,7 +9,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::known::Base;
 use super::{Roster, Standing};

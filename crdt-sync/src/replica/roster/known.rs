@@ -6,7 +6,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::MANY_WRITERS;
 

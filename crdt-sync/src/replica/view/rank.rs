@@ -7,7 +7,8 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::View;
 use crate::model::{DeltaOps as _, Model};

@@ -4,7 +4,7 @@
 //! that order, and is written under a shared id, the *group*. A *home* is a server that passes a client's questions on.
 
 use crdt_core::ReplicaId;
-use crdt_core::small::Sort as _;
+use crdt_core::internal::small::Sort as _;
 
 use super::View;
 use crate::replica::links::peer::Peer;

@@ -9,9 +9,10 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::execution::EventSet;
 use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_core::{Delta, DotSet, ReplicaId};
+use crdt_core::{Delta, ReplicaId};
 
 use super::history::Told;
 use super::{Edit, Named, Oracle};
@@ -186,8 +187,8 @@ impl<S: Enrolled> Oracle<S> {
         crate::types::group_of(crate::sim::profile::SCOPE)
     }
 
-    fn group_dot(&self, first: u64) -> Option<crdt_core::Dot> {
-        crdt_core::Dot::new(self.group(), first)
+    fn group_dot(&self, first: u64) -> Option<crdt_core::clocks::Dot> {
+        crdt_core::clocks::Dot::new(self.group(), first)
     }
 
     /// A linearizable read is shown to a client.

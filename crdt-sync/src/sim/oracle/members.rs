@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;
-use crdt_core::{DotSet, ReplicaId};
 
 use super::{Named, Oracle};
 use crate::sim::violation::{Check, Violation};

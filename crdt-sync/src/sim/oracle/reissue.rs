@@ -7,9 +7,11 @@
 //! Such edits are *provisional*. A *checkpoint* marks where those of one opening begin. The run is `rewound` once a
 //! disk was put back unnoticed, and `tainted` once a dot may name two edits for good, which switches most checks off.
 
+use crdt_core::clocks::{Dot, DotRun, DotSet};
+use crdt_core::internal::Checkpoint;
 use crdt_core::laws::Enrolled;
 use crdt_core::laws::execution::EventId;
-use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, Merge, Writer};
+use crdt_core::{Delta, Merge, Writer};
 
 use super::{Knowledge, Named, Oracle, number_of};
 use crate::model::Holds;

@@ -9,8 +9,9 @@
 
 use core::time::Duration;
 
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;
-use crdt_core::{DotSet, ReplicaId};
 
 use super::Oracle;
 use crate::model::Holds;

@@ -135,7 +135,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
         let acknowledged = self.oracle.acknowledged_by_most();
         let sight = Sight {
-            received: crdt_core::DotSet::new(),
+            received: crdt_core::clocks::DotSet::new(),
             asked: self.now,
             at: 0,
             acknowledged,

@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;
-use crdt_core::{Delta, DotSet, ReplicaId, Timestamp};
+use crdt_core::{Delta, ReplicaId, Timestamp};
 
 use super::World;
 use crate::model::Holds;

@@ -4,7 +4,7 @@
 //! A parcel enters the pool once its ticket is durable, as a driver does it; one whose maker stops before that is lost.
 //! A *node* is the number of a replica.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;
 
 use super::World;

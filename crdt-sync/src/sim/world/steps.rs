@@ -6,9 +6,8 @@
 //! A node's *life* counts its starts and stops. A *marker* is a number that is kept outside a disk, to reveal that the
 //! disk was put back. A *page* is a replica in a browser. The *tally* counts what the run has reached.
 
-use crdt_core::laws::Refused;
-use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::laws::{Enrolled, Refused, StoreOp};
 
 use super::{Happening, World};
 use crate::model::{Holds, with_editor};

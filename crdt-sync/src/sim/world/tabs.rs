@@ -3,8 +3,9 @@
 //! A tab borrows the id under which it writes from its *home*, a full replica that it is linked with. A *node* is the
 //! number of a replica. A *record* is a batch of one replica's edits, as the log keeps it.
 
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;
-use crdt_core::{DotSet, ReplicaId};
 
 use super::{Happening, World};
 use crate::model::Holds;

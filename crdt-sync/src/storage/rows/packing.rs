@@ -6,7 +6,8 @@
 //!
 //! The functions take entries through `copy`, which copies those under some dots out of a state.
 
-use crdt_core::{Canonical as _, Dot, DotSet, Kind};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{Canonical as _, Kind};
 
 use super::{SHARED_TAG, first_of};
 use crate::model::{DeltaOps as _, Model};

@@ -5,7 +5,7 @@
 //! A *row* holds one or more entries of the state, under the first of their dots. Each row repeats the path to its
 //! entries, so few long rows take less than many short ones. `seed` keys the hash tables of decoded data.
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::clocks::{Dot, DotSet};
 
 use super::packing::{EncodedEntries, PACKED_BYTES, Packing, with_overhead};
 use super::{Rows, dots_of, read};

@@ -8,8 +8,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::BTreeMap;
-use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::Canonical as _;
+use crdt_core::internal::small::BTreeMap;
 
 use super::packing::Packing;
 use super::{Rows, first_of, split_shared};

@@ -5,7 +5,8 @@ use super::*;
 use crate::replica::Replica;
 use crate::storage::{Batch, Loaded, MemoryStorage, Storage};
 use crate::types::{Config, Now, ScopeId};
-use crdt_core::{Causal, Counter, DotStore, List, MvRegister, OrMap, OrSet, ReplicaId, Text, Value};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Counter, List, MvRegister, OrMap, OrSet, ReplicaId, Text, Value};
 
 const NOW: Now = Now { steady: crate::types::Steady(0), wall: crate::types::Wall(1_780_000_000_000) };
 

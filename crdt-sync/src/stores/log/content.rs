@@ -6,7 +6,8 @@
 //! A *record* is one replica's edits as they are sent to peers. *Staged* rows wait for the end of a repair, and the
 //! *cursor* says how far an external message log was read.
 
-use crdt_core::{Document, DotSet};
+use crdt_core::Document;
+use crdt_core::clocks::DotSet;
 
 use super::entry::Entry;
 use super::{Stored, tail};

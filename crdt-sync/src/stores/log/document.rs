@@ -13,7 +13,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 
 use super::content::{Content, PIECE_BYTES, Replay};
 use super::entry::Entry;

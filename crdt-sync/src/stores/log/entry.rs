@@ -10,7 +10,8 @@
 
 use std::collections::BTreeMap;
 
-use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotRun, DotSet};
 
 use super::Stored;
 use crate::storage::{Batch, LogRecord, Meta, Stage};

@@ -17,7 +17,7 @@ use crate::types::StorageError;
 impl RedbStorage {
     /// Writes a consistent copy of the store to a new file. Blocks until the copy is on disk. While a node uses the
     /// store, call [`Node::backup`](crate::drive::Node::backup) instead, or [`save`](Snapshot::save) a
-    /// [`snapshot`](crate::Storage::snapshot) on another thread.
+    /// [`snapshot`](crate::store::Storage::snapshot) on another thread.
     ///
     /// The copy holds everything that was durable at the time of the call. The file appears under its name only when it
     /// is complete. You can store it anywhere; [`restore`](Self::restore) makes a store from it.

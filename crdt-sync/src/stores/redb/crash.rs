@@ -11,7 +11,8 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use crdt_core::{Dot, OrSet, ReplicaId};
+use crdt_core::clocks::Dot;
+use crdt_core::{OrSet, ReplicaId};
 use redb::{BackendError, Database, StorageBackend};
 
 use super::fault::in_store;

@@ -5,7 +5,8 @@
 
 use std::path::Path;
 
-use crdt_core::{Dot, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::Dot;
 
 use super::RedbStorage;
 use super::crash::{Disk, made, open};
@@ -51,7 +52,7 @@ fn written(marker: &Path, closed: bool) -> (Vec<u8>, Loaded) {
         clean: true,
         marker: 7,
         acked: Vec::new(),
-        stable: crdt_core::DotSet::new(),
+        stable: crdt_core::clocks::DotSet::new(),
         former: None,
         lent: Vec::new(),
         unshown: Default::default(),

@@ -8,7 +8,9 @@ use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-use crdt_core::{Causal, Dot, DotSet, DotStore, Merge as _};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Causal, Merge as _};
 use redb::{ConcurrencyMode, ReadTransaction, ReadableDatabase as _, ReadableTable as _, TableDefinition, Value};
 
 use super::RedbStorage;
@@ -128,7 +130,7 @@ pub(crate) fn state_of<S: DotStore>(entries: &BTreeMap<Dot, Vec<u8>>) -> Result<
 }
 
 fn is_other_type(error: &crdt_core::DecodeError) -> bool {
-    use crdt_core::DecodeErrorKind::{OtherKind, OtherType};
+    use crdt_core::codec::DecodeErrorKind::{OtherKind, OtherType};
     matches!(error.kind, OtherKind | OtherType) || error.is_newer()
 }
 

@@ -1,7 +1,8 @@
 //! Dots as keys: 16 bytes of the replica, 8 of the counter, both so that the order of the bytes is the order of the
 //! dots.
 
-use crdt_core::{Dot, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::Dot;
 
 use crate::types::StorageFault;
 

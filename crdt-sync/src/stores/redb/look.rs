@@ -8,7 +8,9 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crdt_core::{Canonical as _, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::Canonical as _;
 use redb::{
     DatabaseError, Key as RedbKey, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition,
     TableError, TableHandle, Value,

@@ -6,7 +6,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crdt_core::{Causal, DotStore};
+use crdt_core::Causal;
+use crdt_core::dot_store::DotStore;
 use redb::Database;
 
 use super::RedbStorage;

@@ -2,7 +2,9 @@
 //!
 //! A commit touches the rows of the runs that it joins, so it costs what it adds, however large the set has grown.
 
-use crdt_core::{COUNTER_MAX, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::COUNTER_MAX;
 use redb::ReadableTable as _;
 
 use super::fault::Failure;

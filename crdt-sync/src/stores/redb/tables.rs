@@ -3,7 +3,7 @@
 //! The *sum* is the count and the added hashes of the rows of all tables but the log, and reveals lost rows. A `Summed`
 //! table tracks how its writes change it. Each row of data also ends with a checksum of its own, its *seal*.
 
-use crdt_core::Canonical as _;
+use crdt_core::codec::Canonical as _;
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 
 use super::fault::Failure;

@@ -5,7 +5,8 @@ use std::assert_matches;
 use quickcheck::{Arbitrary, Gen, QuickCheck};
 use std::fs;
 
-use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
 use crdt_test_cases::few_or_full;
 
 use super::RedbStorage;

@@ -7,7 +7,8 @@
 
 use std::collections::BTreeSet;
 
-use crdt_core::{Document, DotStore, ReplicaId, Value, Writer};
+use crdt_core::dot_store::DotStore;
+use crdt_core::{Document, ReplicaId, Value, Writer};
 
 use super::field::adding;
 use crate::types::{ScopeId, is_group};

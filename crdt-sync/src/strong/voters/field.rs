@@ -9,8 +9,10 @@
 //! A *step* is one revision of the list of voters. A *seal* is the step that begins a change, and names the next
 //! voters. Commits are written under a shared id, the *group*.
 
-use crdt_core::small::Nested as _;
-use crdt_core::{Causal, Delta, Document, Dot, DotStore, ReplicaId, Value, Writer};
+use crdt_core::clocks::Dot;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::small::Nested as _;
+use crdt_core::{Causal, Delta, Document, ReplicaId, Value, Writer};
 
 use super::Electorate;
 use crate::model::{DeltaOps as _, Model, StateOps as _};

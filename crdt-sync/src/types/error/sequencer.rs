@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use crdt_core::{DecodeError, DecodeErrorKind};
+use crdt_core::DecodeError;
+use crdt_core::codec::DecodeErrorKind;
 
 /// Why a node can't use its [`Sequencer`](crate::drive::sequencer::Sequencer) at the moment. The node keeps trying.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,8 +8,9 @@
 
 use std::sync::Arc;
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeError, DecodeErrorKind, DotSet, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
+use crdt_core::{DecodeError, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
 use crate::model::{DataType, DeltaOps as _, Model};

@@ -5,7 +5,7 @@
 //! copying the frame. One damaged frame in four billion passes. It is no signature: whoever writes a frame can make it
 //! fit.
 
-use crdt_core::small::xxh3_64;
+use crdt_core::internal::small::xxh3_64;
 
 /// How long the check is.
 pub(super) const CHECK_BYTES: usize = 4;
@@ -14,7 +14,7 @@ pub(super) fn check_of(frame: &[u8]) -> [u8; CHECK_BYTES] {
     (xxh3_64(frame) as u32).to_le_bytes()
 }
 
-/// Appends the checksum to the bytes of a frame. [`FrameWriter`](crate::FrameWriter) does so by itself; use this
+/// Appends the checksum to the bytes of a frame. [`FrameWriter`](crate::wire::FrameWriter) does so by itself; use this
 /// function if you encode frames in another way.
 #[must_use]
 pub fn with_check(mut frame: Vec<u8>) -> Vec<u8> {

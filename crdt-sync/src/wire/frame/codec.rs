@@ -18,7 +18,7 @@ use crate::types::Open;
 const MARK: u8 = 0xE0;
 const FLAGS: u8 = 0x0F;
 
-/// Shortens the frames of a [hint link](crate::LinkKind::Hint) by what earlier ones have said. These frames are what
+/// Shortens the frames of a [hint link](crate::sans_io::LinkKind::Hint) by what earlier ones have said. These frames are what
 /// `onDelta` gives in the npm package, and its `createDeltaCodec` writes the same bytes.
 ///
 /// Each end of a connection takes one codec, and a new one for each new connection. The other end must unpack all that
@@ -27,7 +27,7 @@ const FLAGS: u8 = 0x0F;
 ///
 /// ```
 /// use crdt_sync::sans_io::{DeltaCodec, FrameError};
-/// # let frame = crdt_sync::with_check([1, 2, 3].into_iter().chain(0..100).collect());
+/// # let frame = crdt_sync::internal::with_check([1, 2, 3].into_iter().chain(0..100).collect());
 ///
 /// let (mut here, mut there) = (DeltaCodec::new(), DeltaCodec::new());
 /// let (first, second) = (here.pack(&frame), here.pack(&frame));

@@ -7,7 +7,8 @@
 //! Together the bytes are one frame as a hint link would carry it, without its check. So it brings its own ids, and the
 //! dictionary of the link stays small.
 
-use crdt_core::{DecodeError, DecodeErrorKind};
+use crdt_core::DecodeError;
+use crdt_core::codec::DecodeErrorKind;
 
 use super::check::{CHECK_BYTES, with_check};
 use super::{FrameReader, FrameWriter, too_long};

@@ -4,8 +4,8 @@
 //! postmark := (index + 1, or 0 and the 16 bytes of an id that the frame does not name) · instance u64 · last counter
 //! ```
 
-use crdt_core::codec::{Decoder, Encoder, Ids};
-use crdt_core::{DecodeError, DecodeErrorKind, ReplicaId};
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder, Ids};
+use crdt_core::{DecodeError, ReplicaId};
 
 use crate::types::Opening;
 use crate::wire::Extension;

@@ -3,8 +3,10 @@
 //! A *live set* has the dots of all entries that are not removed, which a repair sends to reveal removals. A *row* is
 //! the part of a set that belongs to one replica, as *runs* of consecutive counters.
 
-use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{COUNTER_MAX, DecodeErrorKind, Dot, DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
+use crdt_core::internal::COUNTER_MAX;
 
 use crate::types::{FrameError, Limits};
 

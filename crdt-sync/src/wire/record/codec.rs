@@ -15,9 +15,12 @@
 //!
 //! A *record* holds some edits of one replica. `own` is the run of dots that it creates, and `after` has its causes.
 
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
-use crdt_core::small::xxh3_64;
-use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, DotSet, DotStore, ReplicaId, Timestamp};
+use crdt_core::clocks::DotSet;
+use crdt_core::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::COUNTER_MAX;
+use crdt_core::internal::small::xxh3_64;
+use crdt_core::{DecodeError, ReplicaId, Timestamp};
 
 use crate::model::{DataType, DeltaOps as _, Model, data_type};
 use crate::types::{FrameError, Limits, Own};

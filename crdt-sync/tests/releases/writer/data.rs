@@ -1,9 +1,11 @@
 //! Every data type, and every form of canonical bytes.
 
-use crdt_core::codec::{Decoder, Ids};
+use crdt_core::codec::{Canonical as _, Decoder, Ids};
+use crdt_core::lattice::Max;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::values::Float;
 use crdt_core::{
-    BoundedCounter, Canonical as _, Causal, Delta, Document, Edit, Float, GCounter, GSet, LwwRegister, Max, Merge as _,
-    PnCounter, Timestamp, Value, Writer,
+    Causal, Delta, Document, Edit, GCounter, GSet, LwwRegister, Merge as _, PnCounter, Timestamp, Value, Writer,
 };
 
 use crate::common::{NOW, id};
@@ -79,7 +81,7 @@ pub(crate) fn write() {
     save("alone.json", serde_json::to_vec(&state).unwrap());
     crate::save_list("alone.deltas", [first.encode(), second.encode()]);
     crate::save_list("alone.dots", [state.live().encode(), state.seen().version().encode(), state.summary().encode()]);
-    save("alone.anchor", state.text("note").unwrap().anchor(3, crdt_core::Side::After).encode());
+    save("alone.anchor", state.text("note").unwrap().anchor(3, crdt_core::types::Side::After).encode());
     let plain = [
         GCounter::new().increment(id(1), 3).unwrap().encode(),
         PnCounter::new().decrement(id(1), 4).unwrap().encode(),

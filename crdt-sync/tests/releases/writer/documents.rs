@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crdt_core::{EditError, LwwRegister, Text, WholeJson, WholeList};
-use crdt_sync::prelude::{Documents, Endpoint};
+use crdt_sync::app::{Documents, Endpoint};
 use crdt_sync::relay::{Relay, RelayConfig};
 use tokio::net::TcpListener;
 

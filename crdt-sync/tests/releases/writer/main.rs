@@ -21,7 +21,7 @@ mod whole;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crdt_sync::drive::relay::{Relay, RelayConfig};
+use crdt_sync::relay::{Relay, RelayConfig};
 
 #[tokio::main]
 async fn main() {

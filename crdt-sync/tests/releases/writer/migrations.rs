@@ -1,8 +1,8 @@
 //! A field that a migration has filled: by one replica, and by two whose old data differed.
 
-use crdt_core::{
-    Causal, DotStore as _, EditError, LwwRegister, Merge as _, Migration, Migrator, Text, Timestamp, Writer,
-};
+use crdt_core::dot_store::DotStore as _;
+use crdt_core::migrations::{Migration, Migrator};
+use crdt_core::{Causal, EditError, LwwRegister, Merge as _, Text, Timestamp, Writer};
 
 use crate::common::id;
 use crate::save;

@@ -1,9 +1,10 @@
 //! Trees, rich text and JSON in a typed struct. With its versions, and its store.
 
+use crdt_core::archive::{Archive, Retention};
+use crdt_core::clocks::DotSet;
 use crdt_core::types::rich_text::Expand;
-use crdt_core::{
-    Archive, Causal, DotSet, Json, Parent, ReplicaId, Retention, RichText, Text, Timestamp, Tree, Value, Writer,
-};
+use crdt_core::types::tree::Parent;
+use crdt_core::{Causal, Json, ReplicaId, RichText, Text, Timestamp, Tree, Value, Writer};
 use crdt_sync::RedbStorage;
 
 use crate::common::{NOW, Stored, config};

@@ -1,6 +1,6 @@
 //! Keystrokes, each of which points at the bytes of earlier ones: on a stream, and through a `DeltaCodec`.
 
-use crdt_sync::{DeltaCodec, LinkKind};
+use crdt_sync::sans_io::{DeltaCodec, LinkKind};
 
 use crate::common::{NOW, Stored};
 use crate::save_list;

@@ -2,8 +2,11 @@
 
 use std::fs;
 
-use crdt_core::{Causal, Document, Dot, DotSet, Writer};
-use crdt_sync::{Batch, LinkKind, MemoryStorage, RedbStorage, Stage};
+use crdt_core::clocks::{Dot, DotSet};
+use crdt_core::{Causal, Document, Writer};
+use crdt_sync::sans_io::LinkKind;
+use crdt_sync::store::{Batch, Stage};
+use crdt_sync::{MemoryStorage, RedbStorage};
 
 use crate::common::{LINK, LINKS, NOW, Stored, config, id};
 use crate::{data, save, save_list};
@@ -76,7 +79,7 @@ fn stores(mut ada: Stored) {
     let row = |(dot, row): &(Dot, Vec<u8>)| [&dot.replica().to_bytes()[..], &dot.counter().to_be_bytes(), row].concat();
     save("own.meta", loaded.meta.unwrap().encode());
     save_list("own.rows", loaded.rows.iter().map(row));
-    save_list("own.dots", [&loaded.seen, &loaded.received, &loaded.frontier].map(crdt_core::Canonical::encode));
+    save_list("own.dots", [&loaded.seen, &loaded.received, &loaded.frontier].map(crdt_core::codec::Canonical::encode));
     save_list("own.log", ada.store.records(&loaded.received, 1 << 20).unwrap().into_iter().map(|record| record.bytes));
 }
 

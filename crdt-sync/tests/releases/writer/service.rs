@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crdt_core::{Causal, Counter, ExpiringMap, LwwRegister, Max, Merge as _, Merged, Timestamp, Writer};
+use crdt_core::lattice::Max;
+use crdt_core::types::register::Merged;
+use crdt_core::{Causal, Counter, ExpiringMap, LwwRegister, Merge as _, Timestamp, Writer};
 
 use crate::common::id;
 use crate::{save, save_list};

@@ -1,6 +1,7 @@
 //! Whole lists, maps and JSON, with edits that a removal or a later value hides.
 
-use crdt_core::{Causal, EwFlag, Fields, Merge as _, Text, Timestamp, Value, WholeJson, WholeList, WholeMap, Writer};
+use crdt_core::values::Fields;
+use crdt_core::{Causal, EwFlag, Merge as _, Text, Timestamp, Value, WholeJson, WholeList, WholeMap, Writer};
 
 use crate::common::id;
 use crate::{save, save_list};

@@ -4,8 +4,11 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
-use crdt_sync::{Ack, Call, Event, Guarantees, Level, LevelError, Outcome, Session, Token, Voters};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::consistency::{Guarantees, LevelError};
+use crdt_sync::sans_io::{Call, Outcome, Session};
+use crdt_sync::{Ack, Event, Level, Token, Voters};
 
 use super::*;
 
@@ -184,7 +187,7 @@ fn levels_need_tokens_that_fit_a_cookie() {
     let token = |count: u128| {
         let dots = (0..count).map(|id| {
             let replica = ReplicaId::from_u128((id + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835));
-            crdt_core::Dot::new(replica, 1_000_000 + id as u64).unwrap()
+            crdt_core::clocks::Dot::new(replica, 1_000_000 + id as u64).unwrap()
         });
         let dots: DotSet = dots.collect();
         Token::of(SCOPE, &dots, &dots).to_string().len()
@@ -244,7 +247,7 @@ fn levels_cost_little_time_here() {
         group.pass(15_000);
         let now = group.now();
         for counter in 1..=waiters {
-            let need = [crdt_core::Dot::new(ReplicaId::from_u128(9), counter).unwrap()].into_iter().collect();
+            let need = [crdt_core::clocks::Dot::new(ReplicaId::from_u128(9), counter).unwrap()].into_iter().collect();
             group.replicas[1].wait_for(&need, now.steady + Duration::from_hours(1), now);
         }
         group.drain(1);

@@ -4,7 +4,8 @@ use std::assert_matches;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crdt_sync::{Level, Outcome};
+use crdt_sync::Level;
+use crdt_sync::sans_io::Outcome;
 
 use super::*;
 

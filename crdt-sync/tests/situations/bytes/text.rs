@@ -5,8 +5,10 @@ mod histories;
 
 use std::ops::Range;
 
-use crdt_sync::crdt_core::{GMap, OrMap, Text};
-use crdt_sync::{Config, Durability, RepairTier};
+use crdt_sync::crdt_core::types::map::GMap;
+use crdt_sync::crdt_core::{OrMap, Text};
+use crdt_sync::monitoring::RepairTier;
+use crdt_sync::{Config, Durability};
 
 use super::{CHECK, Duo};
 

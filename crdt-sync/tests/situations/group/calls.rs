@@ -3,7 +3,8 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use crdt_sync::{Ack, Config, Level, Outcome, Voters};
+use crdt_sync::sans_io::Outcome;
+use crdt_sync::{Ack, Config, Level, Voters};
 
 use super::network::{Network, id};
 

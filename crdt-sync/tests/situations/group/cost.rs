@@ -1,7 +1,7 @@
 //! What an edit costs a receiving node, with stability, repairs and all else that is sent meanwhile.
 
-use crdt_core::DotSet;
-use crdt_sync::sim::Chance;
+use crdt_core::clocks::DotSet;
+use crdt_sync::internal::sim::Chance;
 
 use super::network::Network;
 

@@ -1,7 +1,7 @@
 //! Edits take few links, and still reach everybody.
 
-use crdt_core::DotSet;
-use crdt_sync::sim::Chance;
+use crdt_core::clocks::DotSet;
+use crdt_sync::internal::sim::Chance;
 
 use super::network::Network;
 

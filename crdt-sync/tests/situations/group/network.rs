@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crdt_core::{Counter, DotSet, OrSet, ReplicaId};
-use crdt_sync::sim::Chance;
-use crdt_sync::{
-    Ack, Call, Config, Event, LinkKind, Loaded, MemoryStorage, Now, Outcome, PeerId, Replica, ScopeId, Stats, Steady,
-    Storage as _, Wall,
-};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Counter, OrSet, ReplicaId};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::monitoring::Stats;
+use crdt_sync::sans_io::{Call, LinkKind, Now, Outcome, PeerId, Replica, Steady, Wall};
+use crdt_sync::store::{Loaded, Storage as _};
+use crdt_sync::{Ack, Config, Event, MemoryStorage, ScopeId};
 
 crdt_core::fields! {
     pub(super) struct Data {
         hits: Counter,
         names: OrSet<String>,
-        seats: crdt_core::BoundedCounter,
+        seats: crdt_core::types::counter::BoundedCounter,
     }
 }
 

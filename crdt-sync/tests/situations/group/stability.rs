@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crdt_sync::{Ack, Standing};
+use crdt_sync::Ack;
+use crdt_sync::monitoring::Standing;
 
 use super::network::{Network, id};
 

@@ -1,4 +1,4 @@
-//! The layers of crdt-core. Its modules import most names through `lib.rs`, so these are resolved first.
+//! The layers of crdt-core. Its modules import the commonest names through `lib.rs`, so these are resolved first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -21,6 +21,7 @@ const LAYERS: &[&str] = &[
     "versions",
     "estimate parallel serialize textbook",
     "laws",
+    "internal",
 ];
 
 /// The modules that import a later layer, each with that layer and the reason.

@@ -1,6 +1,7 @@
 //! Every order of sales, reclaims and deliveries among three voters with one seat. The counters are the real ones.
 
-use crdt_core::{BoundedCounter, Causal, Merge, ReplicaId, Writer};
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{Causal, Merge, ReplicaId, Writer};
 use stateright::{Checker as _, Model, Property};
 
 use super::id;

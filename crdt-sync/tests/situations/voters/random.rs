@@ -2,7 +2,7 @@
 #![allow(clippy::print_stdout, reason = "a failed history names its seed")]
 
 use crdt_sync::Level;
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use super::ALL;
 use super::scene::{REPLICAS, Scene};

@@ -3,8 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
-use crdt_sync::{Ack, Call, Config, Electorate, Event, Fault, Level, Outcome, Replica, SealError, Steady, Voters};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+use crdt_sync::consistency::{Electorate, SealError};
+use crdt_sync::internal::sim::Fault;
+use crdt_sync::sans_io::{Call, Outcome, Replica, Steady};
+use crdt_sync::{Ack, Config, Event, Level, Voters};
 
 use crate::net::{Net, Shop};
 

@@ -6,8 +6,10 @@ use std::time::Duration;
 use crdt_core::ReplicaId;
 use crdt_sync::drive::sequencer::{Sequencer as _, SequencerError};
 use crdt_sync::drive::{CommitError, Node, ReadError};
-use crdt_sync::sim::Chance;
-use crdt_sync::{Call, Config, Level, MemoryStorage, Now, Replica, ScopeId, Storage as _};
+use crdt_sync::internal::sim::Chance;
+use crdt_sync::sans_io::{Call, Now, Replica};
+use crdt_sync::store::Storage as _;
+use crdt_sync::{Config, Level, MemoryStorage, ScopeId};
 
 use super::database::{self, Database};
 use super::tricks::{Line, Tricks};

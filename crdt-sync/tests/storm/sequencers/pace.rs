@@ -1,6 +1,6 @@
 //! How fast the three sources of order are: three processes on redb, linked over loopback.
 
-use crdt_sync::sim::Chance;
+use crdt_sync::internal::sim::Chance;
 
 use super::database::{Database, Kind};
 use crate::cluster::Cluster;

@@ -7,7 +7,9 @@ use std::assert_matches;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, Causal, Counter, OrSet, Red};
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::{Causal, Counter, OrSet};
 use crdt_sync::drive::{CommitError, Leases, Node};
 use crdt_sync::{Level, Token};
 

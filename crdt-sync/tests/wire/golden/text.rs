@@ -3,8 +3,11 @@
 use std::assert_matches;
 use std::sync::Arc;
 
-use crdt_core::{Causal, DotSet, Merge as _, Text, Timestamp, Writer};
-use crdt_sync::{FrameError, Own, Payload, Plan, RepairId};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, Merge as _, Text, Timestamp, Writer};
+use crdt_sync::internal::Payload;
+use crdt_sync::internal::messages::{Plan, RepairId};
+use crdt_sync::sans_io::{FrameError, Own};
 
 use super::samples::{A, B, MS, summary};
 use super::*;

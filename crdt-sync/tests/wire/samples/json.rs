@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
-use crdt_core::types::map::MarkedEntry;
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId, Timestamp};
-use crdt_sync::{Ballot, Message, Payload, Record, Reply, SlotMessage, SummaryOf};
+use crdt_core::clocks::DotSet;
+use crdt_core::dot_store::DotStore;
+use crdt_core::internal::MarkedEntry;
+use crdt_core::{Delta, ReplicaId, Timestamp};
+use crdt_sync::internal::messages::{Ballot, Message, Reply, SlotMessage, SummaryOf};
+use crdt_sync::internal::{Payload, Record};
 use serde_json::{Value, json};
 
 use super::Page;
@@ -31,7 +34,7 @@ fn time(time: Timestamp) -> Value {
 
 /// `[id, counter, the way to it…, what is there]`, by id and counter.
 fn entries(delta: &Delta<Page>) -> Value {
-    let entry = |(dot, entry): (crdt_core::Dot, Entry)| {
+    let entry = |(dot, entry): (crdt_core::clocks::Dot, Entry)| {
         let mut all = vec![id(dot.replica()), json!(dot.counter())];
         all.extend(match entry {
             Entry::title((stamp, text)) => vec![json!("title"), time(stamp), json!(text)],

@@ -76,7 +76,7 @@ disposable(DeltaCodec.prototype, DeltaCodec.prototype.dispose);
  * socket.onmessage = ({ data }) => doc.merge(codec.unpack(new Uint8Array(data)));
  * ```
  * Each end takes one codec, and a new one for each new connection. The other end must unpack all that this one packs, in order. So
- * a server unpacks a delta before it stores it or passes it on. In Rust, `crdt_sync::DeltaCodec` does the same.
+ * a server unpacks a delta before it stores it or passes it on. In Rust, `crdt_sync::sans_io::DeltaCodec` does the same.
  */
 export function createDeltaCodec(): DeltaCodec {
   return new DeltaCodec();

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, Float, LwwMap, OrSet, Red, SlotMap};
+use crdt_core::OrSet;
+use crdt_core::types::Red;
+use crdt_core::types::counter::BoundedCounter;
+use crdt_core::types::map::{LwwMap, SlotMap};
+use crdt_core::values::Float;
 use crdt_sync::drive::{CommitError, Node};
 
 pub(crate) type Outcome<T> = Result<T, Box<dyn std::error::Error>>;

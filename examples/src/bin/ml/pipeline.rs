@@ -7,11 +7,12 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use crdt_core::{Observed, Step, Value};
+use crdt_core::Value;
+use crdt_core::changes::{Observed, Step};
 use crdt_examples::scratch::Scratch;
 use crdt_examples::trio::Trio;
 use crdt_sync::drive::Node;
-use crdt_sync::{FeedCursor, FeedError};
+use crdt_sync::feed::{FeedCursor, FeedError};
 
 use crate::lab::{Lab, Outcome};
 

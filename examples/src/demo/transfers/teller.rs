@@ -3,7 +3,10 @@
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 
-use crdt_core::{Counter, DotStore, GMap, MvRegister, Red};
+use crdt_core::dot_store::DotStore;
+use crdt_core::types::Red;
+use crdt_core::types::map::GMap;
+use crdt_core::{Counter, MvRegister};
 use crdt_sync::drive::{CommitError, Node, blocking};
 use crdt_sync::{Config, Level, RedbStorage, ScopeId, Voters};
 use serde::{Deserialize, Serialize};

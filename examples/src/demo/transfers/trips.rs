@@ -2,7 +2,9 @@
 //! what one step sends arrives in the next, and two steps are one trip.
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Event, Level, LinkKind, Loaded, Now, PeerId, Replica, Voters};
+use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica};
+use crdt_sync::store::Loaded;
+use crdt_sync::{Event, Level, Voters};
 
 use super::teller::{Bank, Transfer, book, config};
 use crate::demo::{Outcome, PATIENCE};
@@ -41,7 +43,7 @@ pub(super) fn table() -> Outcome<String> {
 
 /// Says in which step a call has succeeded.
 fn run(replicas: &mut [Replica<Bank>], now: &mut Now) -> Outcome<Option<u32>> {
-    use crdt_sync::Outcome::{Committed, Here};
+    use crdt_sync::sans_io::Outcome::{Committed, Here};
 
     let mut answered = None;
     for step in 0..STEPS {

@@ -2,11 +2,14 @@
 //! the first checks, and bends their numbers.
 
 use super::{SCOPE, Script, Set, World, record};
-use crdt_core::{Causal, DotSet, ReplicaId, Timestamp, Writer};
-use crdt_sync::{
-    Ack, Answer, Ask, AskRights, Ballot, Config, Fate, FrameReader, Level, LinkKind, Message, Own, Payload, Promise,
-    Record, Reply, SlotMessage, Verdict,
+use crdt_core::clocks::DotSet;
+use crdt_core::{Causal, ReplicaId, Timestamp, Writer};
+use crdt_sync::internal::messages::{
+    Answer, Ask, AskRights, Ballot, Fate, FrameReader, Message, Promise, Reply, SlotMessage, Verdict,
 };
+use crdt_sync::internal::{Payload, Record};
+use crdt_sync::sans_io::{LinkKind, Own};
+use crdt_sync::{Ack, Config, Level};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -19,17 +19,19 @@ use alloc::borrow::Cow;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::Value;
+use crate::codec::{DEPTH_MAX, Kind, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
+use crate::data::parent::{Parent, TOPS};
 use crate::plain::plan::json::check_json_in;
 use crate::plain::plan::leaves::{check_size, integer_of};
 use crate::plain::plan::tree::parse_outlines;
 use crate::plain::plan::{Planner, entries_of, items_of, with_stored_keys};
-use crate::plain::{Shape, Snapshot, Stored, TOPS, Type, View};
+use crate::plain::{Shape, Snapshot, Type};
 use crate::state::rows::{RowWriter, Tag, label};
 use crate::types::json::rows::JsonRows;
 use crate::types::json::shown::marker;
-use crate::{Kind, Parent, Value};
+use crate::types::view::{Stored, View};
 
 /// JavaScript refuses to count further than this at once, so a larger amount has to stay an edit of its own.
 const AMOUNT_MAX: u128 = (1 << 53) - 1;

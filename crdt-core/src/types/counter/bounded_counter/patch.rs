@@ -7,8 +7,10 @@
 //! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.
 
 use super::{BoundedCounter, Part, Rights, Total, Totals};
+use crate::clock::dot::Dot;
 use crate::collections::small::SmallVec;
-use crate::{Dot, EditError, ReplicaId, Undoing};
+use crate::state::query::Undoing;
+use crate::{EditError, ReplicaId};
 
 /// A replica with more transfers writes patches.
 const REPEATED_TRANSFERS_MAX: usize = 32;
@@ -31,7 +33,7 @@ impl BoundedCounter {
         // Find the rows that now hold the greatest amount of each part in the patch. If there is no such row, the
         // counter of its dot is 0, which gives no dot.
         let mut grows = false;
-        let mut holders = crate::DotSet::new();
+        let mut holders = crate::clock::dot_set::DotSet::new();
         row.each_part(|part, amount| {
             let (before, dot_counter) = self.totals.greatest(me, part);
             grows |= amount > before;

@@ -11,19 +11,23 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::touch;
+use crate::clock::dot::{Dot, DotRun};
+use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::fill::add_row_like;
-use crate::state::patch::Written;
-use crate::state::patch::{Op, Writing};
+use crate::state::patch::{Op, Writing, Written};
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Place, Removable};
 use crate::types::apply::element;
-use crate::types::map::BareMap;
 use crate::types::map::grow_map::encode_pairs;
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, GMap, Place, Removable, Undoing, Value};
+use crate::types::map::{BareMap, GMap};
+use crate::value::Element;
+use crate::{Edit, EditError, Value};
 
 #[derive(Clone, Default)]
 pub(super) struct Dated<V> {
@@ -290,7 +294,7 @@ impl<V: Removable> DotStore for Dated<V> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         BareMap::<u64, V>::check_readable(entry, is_in_struct)
     }
 

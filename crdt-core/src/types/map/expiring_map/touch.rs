@@ -6,7 +6,8 @@
 //! An expiring map keeps each entry of a value under an *inner key*, which is its deadline in milliseconds. In memory
 //! inner keys are unsigned, so that of a touch is its deadline with the bits of `MARK`.
 
-use crate::{DotStore, Timestamp};
+use crate::Timestamp;
+use crate::state::store::DotStore;
 
 /// Marks the inner key of a touch in an entry, where keys are unsigned. No timestamp has these bits, and no round number either.
 const MARK: u64 = 0xa5a5 << 48;

@@ -6,12 +6,16 @@ use alloc::vec::Vec;
 
 use super::value::Marked;
 use super::{OrMap, Values};
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::marks::KeyMark;
+use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
+use crate::state::store::{DotStore, Removable};
 use crate::types::map::marked::{At, MarkedKeys, Next, Standing};
-use crate::{Document, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
+use crate::value::Element;
+use crate::{Document, Edit};
 
 impl<K: Element, V: Removable> OrMap<K, V> {
     /// Whether its keys have marks. A record of the user's own has no place for them.
@@ -124,7 +128,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
         &mut self,
         way: &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         self.values.graft_store(way, depth, built, visit)
@@ -141,7 +145,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         Values::<K, V>::check_readable(entry, is_in_struct)
     }
 

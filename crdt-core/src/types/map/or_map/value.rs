@@ -3,12 +3,15 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::marks::KeyMark;
+use crate::state::query::Undoing;
+use crate::state::store::{DotStore, Place, Removable};
 use crate::types::map::marked::Standing;
 use crate::types::record::NodePlace;
-use crate::{Document, Dot, DotRun, DotStore, Edit, Place, Removable, Undoing};
+use crate::{Document, Edit};
 
 /// A value with the marks of its key. A struct has them among its own fields.
 ///
@@ -162,7 +165,7 @@ impl<V: Removable> DotStore for Marked<V> {
         &mut self,
         way: &Self::Entry,
         depth: usize,
-        built: &mut crate::Built<'_>,
+        built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         let MarkedEntry::Value(way) = way else { return false };
@@ -186,7 +189,7 @@ impl<V: Removable> DotStore for Marked<V> {
     }
 
     #[inline]
-    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::Unreadable> {
+    fn check_readable(entry: &Self::Entry, is_in_struct: bool) -> Result<(), crate::value::Unreadable> {
         if let MarkedEntry::Value(entry) = entry { V::check_readable(entry, is_in_struct) } else { Ok(()) }
     }
 

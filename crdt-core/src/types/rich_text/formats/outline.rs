@@ -11,7 +11,8 @@ use alloc::vec::Vec;
 use super::super::blocks::{Attrs, Block, Inline, Row, path_of};
 use super::names::{kind_of, usual};
 use super::{as_text, text_of};
-use crate::{Element as _, Value};
+use crate::Value;
+use crate::value::Element as _;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Wrapper {

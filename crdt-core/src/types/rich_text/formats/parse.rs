@@ -23,9 +23,10 @@ use super::super::plain::record;
 use super::markdown::{BLANK, EMBED_TAG, ROWS};
 use super::names::Names;
 use super::outline::{MARKS, key_of};
+use crate::Value;
 use crate::data::error::PlainError;
 use crate::data::error::PlainErrorKind::{TooDeep, TooLarge};
-use crate::{Element as _, Value};
+use crate::value::Element as _;
 
 /// Each piece of text repeats its link, and each block its path. Beyond a first MiB, they may take so many times the Markdown.
 const GROWTH_MAX: usize = 64;

@@ -5,8 +5,9 @@ use std::prelude::rust_2024::*;
 
 use super::super::style::Shape;
 use super::super::{EMBED, Flow, Passage};
+use crate::Value;
+use crate::clock::dot::Dot;
 use crate::types::sequence::Name;
-use crate::{Dot, Value};
 
 /// A character. Each block begins with a `\n`, the first one, too.
 #[derive(Clone, PartialEq, Debug, Default)]

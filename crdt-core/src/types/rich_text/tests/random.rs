@@ -6,8 +6,10 @@ use super::super::store::Part;
 use super::super::style::{Shape, Style};
 use super::naive::{Letter, plain, set, shown, specified};
 use super::*;
+use crate::clock::dot::Dot;
+use crate::history::History;
+use crate::state::edit::checkpoint::Checkpoint;
 use crate::types::sequence::tests::{Chance, seeds};
-use crate::{Checkpoint, Dot, History};
 
 /// Makes an edit, and checks that it does what it would do to a row of letters.
 fn edit(all: &mut Edit<'_, RichText>, chance: &mut Chance) {

@@ -3,8 +3,9 @@
 use std::prelude::rust_2024::*;
 
 use super::*;
+use crate::clock::dot::Dot;
 use crate::types::sequence::tests::{Chance, Step, written_out};
-use crate::{Causal, Delta, Dot, Merge, ReplicaId, Text, Writer};
+use crate::{Causal, Delta, Merge, ReplicaId, Text, Writer};
 
 /// Where an anchor belongs, from the names alone. `written` has those of all characters that there ever were.
 fn expected(anchor: &Anchor, state: &Causal<Text>, written: &[(Dot, Vec<Step>)]) -> usize {

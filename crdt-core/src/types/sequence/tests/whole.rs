@@ -5,7 +5,9 @@ use std::prelude::rust_2024::*;
 
 use super::super::Branch;
 use super::{Chance, nested, seeds};
-use crate::{Causal, Dot, DotStore, Merge, ReplicaId, Writer};
+use crate::clock::dot::Dot;
+use crate::state::store::DotStore;
+use crate::{Causal, Merge, ReplicaId, Writer};
 
 /// A text or a list.
 pub(crate) trait Subject: DotStore {

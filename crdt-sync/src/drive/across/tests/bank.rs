@@ -3,8 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crdt_core::types::RedCursor;
-use crdt_core::{Counter, DotSet, Red};
+use crdt_core::Counter;
+use crdt_core::clocks::DotSet;
+use crdt_core::types::{Red, RedCursor};
 
 use crate::drive::across::{Participant, Transactions};
 use crate::drive::node::Node;

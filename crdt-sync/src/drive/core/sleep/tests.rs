@@ -5,7 +5,8 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use crdt_core::{DotSet, OrSet};
+use crdt_core::OrSet;
+use crdt_core::clocks::DotSet;
 
 use super::*;
 use crate::drive::core::disk::{Committed, Store};

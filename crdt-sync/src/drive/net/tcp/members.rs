@@ -174,7 +174,7 @@ impl Members {
 
 /// Joins a group: connects to all members, and disconnects from those that are gone.
 ///
-/// Edits travel over about four of these links, to the node's [neighbours](crate::Replica::bound_links). The others carry
+/// Edits travel over about four of these links, to the node's [neighbours](crate::sans_io::Replica::bound_links). The others carry
 /// membership and calls.
 ///
 /// The node must be listening at the advertised address, with the same security.

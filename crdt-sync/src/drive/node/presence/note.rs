@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use crdt_core::{Canonical as _, Element as _, ReplicaId, Value};
+use crdt_core::codec::Canonical as _;
+use crdt_core::values::Element as _;
+use crdt_core::{ReplicaId, Value};
 
 use super::STATE_BYTES_MAX;
 

@@ -11,7 +11,8 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crdt_core::{Canonical as _, ReplicaId, Value};
+use crdt_core::codec::Canonical as _;
+use crdt_core::{ReplicaId, Value};
 
 use super::note::{self, Note};
 use crate::types::{PeerId, Steady};

@@ -1,4 +1,5 @@
-use crdt_core::{Canonical as _, Value};
+use crdt_core::Value;
+use crdt_core::codec::Canonical as _;
 
 use super::runs::{DEPARTED_MAX, LINK_BYTES_MAX};
 use super::*;

@@ -11,7 +11,8 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::{Document, Retention};
+use crdt_core::Document;
+use crdt_core::archive::Retention;
 use tokio::sync::Mutex;
 
 use super::{Saved, State, Trouble, Versions, load, own_limits};

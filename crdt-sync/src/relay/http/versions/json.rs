@@ -2,10 +2,13 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use crdt_core::plain::{TOPS, spell_id};
-use crdt_core::{
-    Authors, Change, Document, DotSet, GSet, Migration, Observed, Parent, Path, Splice, Step, Value, Version, WholeJson,
-};
+use crdt_core::archive::{Authors, Version};
+use crdt_core::changes::{Change, Observed, Path, Splice, Step};
+use crdt_core::clocks::DotSet;
+use crdt_core::internal::{TOPS, spell_id};
+use crdt_core::migrations::Migration;
+use crdt_core::types::tree::Parent;
+use crdt_core::{Document, GSet, Value, WholeJson};
 use serde_json::{Value as Json, json};
 
 use crate::relay::base::webhook_payload::timestamp;

@@ -1,4 +1,5 @@
-use crdt_core::{Delta, Document, DotSet, ReplicaId};
+use crdt_core::clocks::DotSet;
+use crdt_core::{Delta, Document, ReplicaId};
 
 use crate::replica::{Alone, Mandate, Replica};
 use crate::storage::Loaded;

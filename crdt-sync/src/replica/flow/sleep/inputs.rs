@@ -9,7 +9,8 @@
 //! and what they have. A *retired* one makes no more edits, and its retirement is *complete* once all its edits are
 //! stable.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
 
 use super::Sleeping;
 use crate::model::Model;

@@ -6,7 +6,7 @@
 //! a place in the *turns*, so that it does not starve. `faulty!` is false outside tests, where it switches on a
 //! deliberate bug.
 
-use crdt_core::Dot;
+use crdt_core::clocks::Dot;
 
 use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
 use crate::model::Model;

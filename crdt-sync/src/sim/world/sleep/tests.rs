@@ -1,9 +1,12 @@
 //! Runs random schedules in which replicas fall asleep. `SIM_RUNS` and `SIM_SEED` choose other schedules.
 
-use crdt_core::DotSet;
+use crdt_core::clocks::DotSet;
 use crdt_test_cases::few_or_full;
 
-use crate::sim::{Household, Plan, Profile, Schedule, Sleeps, Step, Violation, World};
+use super::Sleeps;
+use crate::sim::sample::Household;
+use crate::sim::world::World;
+use crate::sim::{Plan, Profile, Schedule, Step, Violation};
 use crate::types::LinkKind;
 
 /// Adjusts a profile so that its replicas can sleep: all links are streams, there is no engine, and at most one votes.

@@ -1,7 +1,12 @@
 //! Texts and lists over links that break, between replicas that crash. A plain `Causal` that merges each delta says what must come out.
 
-use crdt_sync::crdt_core::{Causal, Counter, DotStore, Edit, List, Merge, OrMap, ReplicaId, Text};
-use crdt_sync::{MemoryStorage, Plan, RepairTier, Replica, Storage};
+use crdt_sync::MemoryStorage;
+use crdt_sync::crdt_core::dot_store::DotStore;
+use crdt_sync::crdt_core::{Causal, Counter, Edit, List, Merge, OrMap, ReplicaId, Text};
+use crdt_sync::internal::messages::Plan;
+use crdt_sync::monitoring::RepairTier;
+use crdt_sync::sans_io::Replica;
+use crdt_sync::store::Storage;
 
 use super::Duo;
 

@@ -8,10 +8,10 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crdt_sync::drive::relay::{Relay, RelayConfig};
 use crdt_sync::drive::sequencer::Postgres;
 use crdt_sync::drive::tcp::{self, Security, Service};
 use crdt_sync::drive::{Node, websocket};
+use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Config, RedbStorage, ScopeId, Voters};
 use tempfile::TempDir;
 

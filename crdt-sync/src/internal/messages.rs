@@ -1,0 +1,15 @@
+//! The messages of the protocol, and the parts that make them, for tests, benchmarks and the fuzzer.
+
+pub use crate::repair::{RepairAction, Repairs};
+pub use crate::types::{Ballot, Open, Plan};
+#[cfg(feature = "drive")]
+pub use crate::wire::GroupMessage;
+pub use crate::wire::{
+    Announcement, Answer, Ask, AskRights, CancelReason, Cell, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
+    Message, Promise, Refuse, RepairId, Reply, SlotMessage, SummaryOf, TransferMessage, Verdict,
+};
+
+/// Set reconciliation.
+pub mod sketch {
+    pub use crate::sketch::{Alphabet, LiveSketch, SketchKey, cells_of, peel, subtract, window};
+}
