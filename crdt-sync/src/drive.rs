@@ -101,5 +101,5 @@ pub use self::node::rights::RightsError;
 pub use self::node::session::{Session, WriteError};
 pub use self::node::voters::ChangeError;
 pub use self::node::{Closing, Node, Pending, Subscription};
+pub use crate::primitives::{ErrorKind, NodeError};
 pub use crate::replica::ReplicaStatus;
-pub use crate::types::{ErrorKind, NodeError};

@@ -87,7 +87,7 @@
 macro_rules! faulty {
     ($config:expr, $fault:ident) => {{
         #[cfg(any(test, feature = "sim"))]
-        let on = $config.faults.has(crate::types::Fault::$fault);
+        let on = $config.faults.has(crate::primitives::Fault::$fault);
         #[cfg(not(any(test, feature = "sim")))]
         let on = {
             let _ = &$config;
@@ -99,13 +99,17 @@ macro_rules! faulty {
 
 #[cfg(feature = "documents")]
 pub mod app;
+#[cfg(feature = "redb")]
+mod backends;
 #[cfg(feature = "drive")]
 pub mod drive;
 #[doc(hidden)]
 pub mod internal;
 mod model;
+mod persistence;
 #[cfg(feature = "drive")]
 mod platform;
+mod primitives;
 #[cfg(feature = "relay")]
 pub mod relay;
 mod repair;
@@ -116,11 +120,7 @@ pub mod service;
 #[cfg(feature = "sim")]
 pub mod sim;
 mod sketch;
-mod storage;
-#[cfg(feature = "redb")]
-mod stores;
 mod strong;
-mod types;
 mod wire;
 
 pub use crdt_core;
@@ -130,42 +130,42 @@ pub use metrics;
 
 /// Who may join a scope and write to it, and why a peer or an edit was refused; see [`Config::authorise`].
 pub mod access {
-    pub use crate::types::{Applicant, Authorise, OverQuota, RefuseReason, Role};
+    pub use crate::primitives::{Applicant, Authorise, OverQuota, RefuseReason, Role};
 }
 
 /// What reads, acknowledgements and sessions have achieved, and the errors of [`Level`] and [`Voters`].
 pub mod consistency {
+    pub use crate::primitives::{Achieved, Guarantees, LevelError, Receipt, SealError, VotersError};
     pub use crate::strong::Electorate;
-    pub use crate::types::{Achieved, Guarantees, LevelError, Receipt, SealError, VotersError};
 }
 
 /// The change feed: every change, kept in the store until a consumer has it (feature `feed`).
 #[cfg(feature = "feed")]
 pub mod feed {
-    pub use crate::storage::{Feed, FeedCursor, FeedEntry, FeedError};
+    pub use crate::persistence::{Feed, FeedCursor, FeedEntry, FeedError};
 }
 
 /// The statistics of a replica, and the details of its [`Health`].
 pub mod monitoring {
+    pub use crate::primitives::{RepairTier, Transfer};
     pub use crate::replica::{Standing, VotersHealth};
-    pub use crate::types::{RepairTier, Transfer};
     pub use crate::wire::{Stats, Tier, Traffic, Violations};
 }
 
 /// What a store holds. Implement [`Storage`] to keep a replica in a database of your own.
 pub mod store {
-    pub use crate::storage::{Batch, FormerId, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
     #[cfg(feature = "redb")]
-    pub use crate::stores::redb::Rescued;
-    pub use crate::types::{StorageError, StorageFault};
+    pub use crate::backends::redb::Rescued;
+    pub use crate::persistence::{Batch, FormerId, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
+    pub use crate::primitives::{StorageError, StorageFault};
 }
 
 // The names that the first page shows.
-pub use replica::Health;
-pub use storage::MemoryStorage;
 #[cfg(feature = "redb")]
-pub use stores::redb::RedbStorage;
-pub use types::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, TokenError, Voters};
+pub use backends::redb::RedbStorage;
+pub use persistence::MemoryStorage;
+pub use primitives::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, TokenError, Voters};
+pub use replica::Health;
 
 #[path = "../../crdt-core/tests/growth/instructions.rs"]
 #[cfg(test)]

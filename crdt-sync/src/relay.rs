@@ -65,10 +65,10 @@ mod base;
 mod cluster;
 pub(crate) mod config;
 mod connection;
+mod database;
 mod documents;
 mod http;
 mod listener;
-mod storage;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -83,9 +83,9 @@ use tokio_rustls::TlsAcceptor;
 
 pub use self::cluster::{ClusterHealth, Quorum};
 pub use self::config::{Audience, RelayApi, RelayConfig, RelayConfigError, RelayVersions};
+pub use self::database::{BackedUp, KeptDocument, Rebuilt, Restored};
 pub use self::documents::RelayNode;
 pub use self::documents::open::Guest;
-pub use self::storage::{BackedUp, KeptDocument, Rebuilt, Restored};
 
 use self::auth::access::Rules;
 use self::auth::clients::Clients;
@@ -94,15 +94,15 @@ use self::cluster::Cluster;
 use self::cluster::engine::Engine;
 use self::config::validation;
 use self::connection::Connections;
+use self::database::repository::Repository;
 use self::documents::Documents;
 use self::documents::open::Who;
 use self::documents::webhook::{self, Webhook};
 use self::http::Api;
 use self::listener::Listener;
-use self::storage::repository::Repository;
 use crate::drive::core::aside;
 use crate::drive::net::tcp::{Service, server_tls};
-use crate::types::{NodeError, ScopeId};
+use crate::primitives::{NodeError, ScopeId};
 
 /// How often to look for documents that nobody is in.
 const TIDY_EVERY: Duration = Duration::from_secs(1);
@@ -389,7 +389,7 @@ impl Relay {
         let guest = self.documents.open.enter_without_catching_up(ScopeId::named(name), Who::Client).await?;
         guest.ok_or_else(|| {
             let Some(why) = self.documents.admission.refusal(ScopeId::named(name)) else { return NodeError::Closed };
-            crate::types::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
+            crate::primitives::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
                 .into()
         })
     }

@@ -53,8 +53,8 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::dot_store::DotStore;
 
 use crate::model::{DataType, Model, data_type};
-use crate::types::few::Few;
-use crate::types::{Config, Now, PeerId, Plan, Steady, Transfer};
+use crate::primitives::few::Few;
+use crate::primitives::{Config, Now, PeerId, Plan, Steady, Transfer};
 use crate::wire::{CancelReason, Message, RepairId};
 use context::{ContentDigest, Context};
 use exchange::{Exchange, Step};

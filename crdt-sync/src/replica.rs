@@ -62,9 +62,9 @@ use self::rights::Rights;
 use self::roster::Roster;
 use self::voting::Voting;
 use crate::model::Model;
-use crate::storage::{Fetch, Persist};
-use crate::types::schedule::Draw;
-use crate::types::{Config, Event, PeerId};
+use crate::persistence::{Fetch, Persist};
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Config, Event, PeerId};
 use crate::wire::Stats;
 
 /// One replica of a scope: a state machine without I/O, for those who build their own driver. A `drive::Node` runs one for you.

@@ -57,9 +57,9 @@
 //! only what differs, whatever the size of the state. Without a link, replicas exchange parcels, for example as files:
 //! [`Replica::export`], [`Replica::import`]. `PROTOCOL.md` in this crate's folder specifies every byte.
 
-pub use crate::replica::{Replica, Session, SessionError, Transmit, Unsent};
-pub use crate::storage::{Fetch, Persist};
-pub use crate::types::{
+pub use crate::persistence::{Fetch, Persist};
+pub use crate::primitives::{
     Call, EditError, FrameError, LinkKind, Now, OpenError, Opening, Outcome, Own, PeerId, Steady, Ticket, Wall,
 };
+pub use crate::replica::{Replica, Session, SessionError, Transmit, Unsent};
 pub use crate::wire::{DeltaCodec, ParcelError};

@@ -39,7 +39,7 @@ pub use voters::Electorate;
 
 use crdt_core::ReplicaId;
 
-use crate::types::Config;
+use crate::primitives::Config;
 
 /// What a voter knows when it votes.
 #[derive(Clone, Copy)]
@@ -58,7 +58,7 @@ impl Here<'_> {
     /// Returns how many voters decide a slot. Without voters it is `usize::MAX`, which no count reaches. Tests can
     /// inject a fault that lowers it, to show that the checks notice.
     pub(crate) fn majority(&self) -> usize {
-        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::types::Voters::majority);
+        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::primitives::Voters::majority);
         if faulty!(self.config, MinorityDecides) { majority - 1 } else { majority }
     }
 

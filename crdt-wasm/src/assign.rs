@@ -13,7 +13,7 @@ use crdt_sync::crdt_core::changes::{Path, Step};
 use crdt_sync::crdt_core::clocks::Dot;
 use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::internal::{self, Loss, Patch, Stored, Sweep, View, Write, Writing};
-use crdt_sync::crdt_core::plain::Shape;
+use crdt_sync::crdt_core::plain::{Shape, Snapshot};
 use crdt_sync::crdt_core::values::Element as _;
 use crdt_sync::crdt_core::{Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -211,7 +211,7 @@ impl Doc {
         out.planned(&loss.path, &|out| {
             out.u8(PlanOp::Loss as u8);
             out.u8(loss.kind as u8);
-            out.data(loss.written.as_ref().unwrap_or(&plain::Snapshot::Absent));
+            out.data(loss.written.as_ref().unwrap_or(&Snapshot::Absent));
             out.u8(loss.dot.is_some().into());
             if let Some(dot) = loss.dot {
                 out.id(dot.replica());

@@ -67,7 +67,7 @@ use self::turns::Turns;
 use self::watch::Watch;
 use self::workers::Workers;
 pub(crate) use crate::platform::{load, random, watch};
-use crate::types::{Durability, Event, Limits, NodeError, Now, PeerId, Steady, Ticket};
+use crate::primitives::{Durability, Event, Limits, NodeError, Now, PeerId, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -89,7 +89,7 @@ pub(crate) struct Driver {
     /// Whether it was closed, or its store has failed.
     pub(crate) has_ended: Watch<bool>,
     /// See [`Health::refusal`](crate::Health::refusal).
-    pub(crate) refusal: Watch<Option<crate::types::ErrorKind>>,
+    pub(crate) refusal: Watch<Option<crate::primitives::ErrorKind>>,
     #[cfg(feature = "foca")]
     group_refusal: Watch<Option<health::GroupRefusal>>,
     /// How often the data has changed.

@@ -45,7 +45,7 @@ use self::registry::{Registry, State};
 use crate::drive::core::later::Later;
 use crate::drive::net::websocket::Endpoint;
 use crate::drive::node::error::Error;
-use crate::types::{ErrorKind, ScopeId};
+use crate::primitives::{ErrorKind, ScopeId};
 
 /// The result of an asynchronous call. The work begins at once; `.await` the result, or block with `.wait()`.
 pub type Promise<T> = Later<'static, Result<T, Error>>;

@@ -50,9 +50,9 @@ use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
 use crate::drive::core::{Data, Durable, Events};
 use crate::model::{Erased, Holds as _, data_type, with_editor};
+use crate::persistence::Storage;
+use crate::primitives::{Config, Event, NodeError, StorageError, Ticket};
 use crate::replica::Health;
-use crate::storage::Storage;
-use crate::types::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
 
 /// A running replica: a [`Replica`](crate::sans_io::Replica) with its store, its clock and its links (feature `drive`). This is the type that

@@ -22,7 +22,7 @@ mod worker;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::types::SequencerError;
+pub use crate::primitives::SequencerError;
 #[cfg(feature = "sequencer-etcd")]
 pub use etcd::Etcd;
 #[cfg(feature = "sequencer-postgres")]
@@ -30,8 +30,8 @@ pub use postgres::Postgres;
 
 use crate::drive::core::Data;
 use crate::drive::node::Node;
-use crate::storage::Storage;
-use crate::types::{Config, NodeError, ScopeId};
+use crate::persistence::Storage;
+use crate::primitives::{Config, NodeError, ScopeId};
 
 /// A log for each scope, with compare-and-append.
 ///

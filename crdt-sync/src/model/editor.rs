@@ -10,7 +10,7 @@ use crdt_core::{Delta, Writer};
 
 use super::delta::fits;
 use super::{Holds, Model};
-use crate::types::EditError;
+use crate::primitives::EditError;
 
 /// What becomes of an edit: it stays in the state, or is rolled back. In both cases, it is refused if an entry takes
 /// more than `bytes_max`.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// The load is high while so many documents change within a window. One document never makes it high, however busy it is.
 const DOCUMENTS_MIN: usize = 12;

@@ -43,15 +43,15 @@ use self::reachability::Reachability;
 use self::replication::Replicator;
 pub(crate) use self::seats::{SEATS, Seats};
 use self::voters::Electorate;
+use crate::primitives::ScopeId;
 use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::budget::Budget;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::warnings::Warnings;
 use crate::relay::config::{RelayConfig, RelayConfigError};
+use crate::relay::database::repository::Repository;
 use crate::relay::documents::Documents;
-use crate::relay::storage::repository::Repository;
 use crate::replica::Mandate;
-use crate::types::ScopeId;
 
 /// This relay among others. A lone one has no peers, and owns all of its documents.
 pub(crate) struct Cluster {

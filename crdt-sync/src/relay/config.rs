@@ -42,8 +42,8 @@ pub(crate) use self::postgres::RelayPostgres;
 pub(crate) use self::tokens::Tokens;
 pub use self::versions::{Audience, RelayVersions};
 pub(crate) use self::webhook::RelayWebhook;
+use crate::primitives::Voters;
 use crate::relay::base::memory_limit::MemoryLimit;
-use crate::types::Voters;
 
 /// The configuration of a relay, usually read from a TOML file. Every setting has a default. `RELAY.md` in this crate's
 /// folder explains all settings to operators.

@@ -45,6 +45,7 @@ use self::woken::when_woken;
 use crate::drive::net::buffers::Buffered;
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
+use crate::primitives::{Limits, ScopeId};
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::auth::clients::{Clients, ConnectionPermit, Share};
 use crate::relay::auth::hook::Question;
@@ -55,12 +56,11 @@ use crate::relay::base::metrics::count_refused;
 use crate::relay::cluster::Cluster;
 use crate::relay::cluster::owner::{self, Location};
 use crate::relay::config::RelayLimits;
+use crate::relay::database::store_failed;
 use crate::relay::documents::Documents;
 use crate::relay::documents::open::memory::Trusted;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::rooms::Place;
-use crate::relay::storage::store_failed;
-use crate::types::{Limits, ScopeId};
 use crate::wire::frame::{outdated, scope_opened};
 
 /// The copies of a greeting that are counted in memory: the access check has its own copy of the token.

@@ -32,6 +32,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
+use crate::primitives::{Config, NodeError, ScopeId};
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::Budget;
@@ -39,8 +40,7 @@ use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::memory_limit::MemoryLimit;
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
 use crate::relay::config::RelayConfig;
-use crate::relay::storage::repository::Repository;
-use crate::types::{Config, NodeError, ScopeId};
+use crate::relay::database::repository::Repository;
 
 /// The node of one document in a relay.
 pub type RelayNode = Node<Document>;

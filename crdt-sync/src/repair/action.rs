@@ -3,7 +3,7 @@
 use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{DeltaOf, Model};
-use crate::types::{PeerId, RepairTier};
+use crate::primitives::{PeerId, RepairTier};
 use crate::wire::{Message, RepairId};
 
 /// An action that a repair asks its replica for. Carry actions out in order.

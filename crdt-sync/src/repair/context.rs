@@ -12,7 +12,7 @@ use super::link::Link;
 use super::stage::Staged;
 use super::{RepairAction, View};
 use crate::model::{Model, StateOps as _};
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 use crate::wire::Message;
 
 /// A cached hash of the whole state. Only this hash reveals different data under the same dots.

@@ -9,7 +9,7 @@
 use super::exchange::{Exchange, Step};
 use super::{RepairAction, Repairs, View};
 use crate::model::{Model, StateOps as _};
-use crate::types::{PeerId, Plan};
+use crate::primitives::{PeerId, Plan};
 use crate::wire::{CancelReason, Message};
 
 impl<S: Model> Repairs<S> {

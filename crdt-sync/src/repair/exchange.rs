@@ -31,7 +31,7 @@ use super::stage::Amount;
 use super::transfer::{Download, Upload};
 use super::{Context, PeerSnapshot, RepairAction, Snapshot};
 use crate::model::{DataType, Model, StateOps as _};
-use crate::types::{PeerId, Plan, RepairTier, Steady, Transfer};
+use crate::primitives::{PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
 
 /// The most requests for a summary in one repair. An honest peer needs two at most, unless its frames come twice.
@@ -543,7 +543,7 @@ impl<S: Model> Exchange<S> {
 /// Injects a fault if a test asks for it: counts the peer's dots as received before its half is complete.
 fn inject_commit_before_finish<S: Model>(repair: RepairId, theirs: &PeerSnapshot, cx: &mut Context<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if cx.view.config.faults.has(crate::types::Fault::UnitedBeforeFinish) {
+    if cx.view.config.faults.has(crate::primitives::Fault::UnitedBeforeFinish) {
         cx.out.push(RepairAction::Commit {
             peer: cx.peer,
             repair,
@@ -559,7 +559,7 @@ fn inject_commit_before_finish<S: Model>(repair: RepairId, theirs: &PeerSnapshot
 /// Injects a fault if a test asks for it: commits each chunk of entries as it arrives.
 fn inject_commit_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, cx: &mut Context<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if cx.view.config.faults.has(crate::types::Fault::UnitedPerChunk) {
+    if cx.view.config.faults.has(crate::primitives::Fault::UnitedPerChunk) {
         cx.out.push(RepairAction::Commit {
             peer: cx.peer,
             repair,

@@ -20,9 +20,9 @@ use super::snapshot::{PeerSnapshot, Snapshot};
 use super::stage::Staged;
 use super::{View, snapshot};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
+use crate::primitives::few::Few;
+use crate::primitives::{Limits, Plan};
 use crate::sketch::{Alphabet, edges, peel, subtract};
-use crate::types::few::Few;
-use crate::types::{Limits, Plan};
 use crate::wire::{CancelReason, Cell, Finish};
 
 /// No repair sends more cells: above this, it sends the set of live dots.
@@ -462,7 +462,7 @@ fn assemble_delta<S: Model>(arrived: S::Delta, kept: S::Delta, retired: DotSet) 
 /// Returns whether a test has injected the fault that a Finish is believed without proof.
 fn trusts_finish_blindly<S: Model>(view: &View<'_, S>) -> bool {
     #[cfg(any(test, feature = "sim"))]
-    return view.config.faults.has(crate::types::Fault::FinishWithoutProof);
+    return view.config.faults.has(crate::primitives::Fault::FinishWithoutProof);
     #[cfg(not(any(test, feature = "sim")))]
     {
         let _ = view;

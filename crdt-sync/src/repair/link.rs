@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 
 use crdt_core::clocks::DotSet;
 
-use crate::types::schedule::Allowance;
-use crate::types::{Plan, Steady};
+use crate::primitives::schedule::Allowance;
+use crate::primitives::{Plan, Steady};
 use crate::wire::RepairId;
 
 /// The number of finished repairs whose ids are remembered. A duplicate frame is not later than that.

@@ -10,7 +10,7 @@
 use super::exchange::{Comparison, Exchange, Step};
 use super::{RepairAction, Repairs, View};
 use crate::model::{Model, StateOps as _};
-use crate::types::{PeerId, RepairTier};
+use crate::primitives::{PeerId, RepairTier};
 use crate::wire::{CancelReason, Hello, Message, RepairId};
 
 impl<S: Model> Repairs<S> {

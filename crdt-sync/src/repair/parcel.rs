@@ -20,7 +20,7 @@ use super::send::Sender;
 use super::stage::Staged;
 use super::{PeerSnapshot, RepairAction, Snapshot, View};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::types::{PeerId, Plan};
+use crate::primitives::{PeerId, Plan};
 use crate::wire::parcel::Messages;
 use crate::wire::{CancelReason, Finish, Message, ParcelError, Record, RepairId, SummaryOf};
 

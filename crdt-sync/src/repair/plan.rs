@@ -15,8 +15,8 @@ use crdt_core::codec::Kind;
 use super::incoming::CELLS_MAX;
 use super::{PeerSnapshot, View, snapshot};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::primitives::Plan;
 use crate::sketch::{Alphabet, cell_bytes, window};
-use crate::types::Plan;
 
 /// The approximate bytes of a sketch for each dot that differs, at 1.4 cells per difference.
 const SKETCH_BYTES_PER_DOT: u64 = 18;

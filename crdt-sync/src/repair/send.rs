@@ -18,8 +18,8 @@ use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{PeerId, Plan};
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
-use crate::types::{PeerId, Plan};
 use crate::wire::{CancelReason, Cell, Message, RepairId, TransferMessage};
 
 /// The number of cells that are copied from the replica's sketch, to serve later windows.
@@ -286,7 +286,7 @@ impl SentSketch {
 /// is a deliberate bug that tests can switch on.
 fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::types::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::primitives::Fault::SketchOverLive) {
         return view.state.live();
     }
     view.state.live().difference(without)
@@ -296,7 +296,7 @@ fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
 /// is a deliberate bug that tests can switch on.
 fn first_cells<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::types::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::primitives::Fault::SketchOverLive) {
         return sketch.first(CELLS_CACHED, &DotSet::new(), alphabet, sketch.key(), || view.state.live());
     }
     sketch.first(CELLS_CACHED, without, alphabet, sketch.key(), || view.state.live().difference(without))

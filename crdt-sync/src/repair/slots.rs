@@ -9,7 +9,7 @@ use core::time::Duration;
 use super::exchange::{Exchange, Step};
 use super::{RepairAction, Repairs, View};
 use crate::model::Model;
-use crate::types::PeerId;
+use crate::primitives::PeerId;
 use crate::wire::CancelReason;
 
 /// A peer that was sent everything and says nothing for this long gives way to one that waits.

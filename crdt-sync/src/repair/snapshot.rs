@@ -14,7 +14,7 @@ use crdt_core::clocks::DotSet;
 
 use super::{View, join_frontiers};
 use crate::model::{Model, StateOps as _};
-use crate::types::Plan;
+use crate::primitives::Plan;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{CancelReason, RepairId, SummaryOf};
 
@@ -125,7 +125,7 @@ fn omits_missing_retired<S: Model>(view: &View<'_, S>) -> bool {
 /// Returns the received dots of the replica, or all seen ones if a test has injected that fault.
 pub(super) fn received_of<'v, S: Model>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::types::Fault::ReceivedIsSeen) {
+    if view.config.faults.has(crate::primitives::Fault::ReceivedIsSeen) {
         return view.state.seen();
     }
     view.received

@@ -10,8 +10,8 @@ use crdt_core::clocks::{Dot, DotSet};
 
 use super::{RepairAction, View};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
-use crate::storage::rows;
-use crate::types::{Durability, Steady};
+use crate::persistence::rows;
+use crate::primitives::{Durability, Steady};
 
 /// A number of entries, and their size.
 #[derive(Clone, Copy, Debug, Default)]

@@ -24,7 +24,7 @@ use super::exchange::Step;
 use super::send::Sender;
 use super::stage::Amount;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::types::Plan;
+use crate::primitives::Plan;
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage};
 
 /// The window is sent in so many portions, so that the line stays busy while the first ones are stored.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOf};
+use crate::primitives::{Config, Now, PeerId};
 use crate::sketch::LiveSketch;
-use crate::types::{Config, Now, PeerId};
 
 /// What a repair asks the log.
 pub trait LogIndex {

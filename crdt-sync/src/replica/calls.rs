@@ -40,9 +40,9 @@ use self::confirmation::Confirmation;
 use self::pass::PassedOn;
 use self::window::Window;
 use super::view::View;
-use crate::types::few::Few;
-use crate::types::schedule::Draw;
-use crate::types::{Ack, Call, Config, Event, Level, Now, Outcome, PeerId, Steady, Token};
+use crate::primitives::few::Few;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Ack, Call, Config, Event, Level, Now, Outcome, PeerId, Steady, Token};
 use crate::wire::{Answer, Ask};
 
 /// All questions that have no answer yet: those of the application, and those of peers.

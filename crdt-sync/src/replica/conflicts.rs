@@ -12,7 +12,7 @@ use crdt_core::changes::Path;
 use crdt_core::clocks::Dot;
 use crdt_core::conflicts::{Conflict, ConflictWatch};
 
-use crate::types::{Now, Steady, Wall};
+use crate::primitives::{Now, Steady, Wall};
 
 /// So long the first report from a live link waits for a second write: a few frames.
 const START: Duration = Duration::from_millis(60);

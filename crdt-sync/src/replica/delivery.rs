@@ -28,9 +28,9 @@ use self::withheld::Withheld;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::model::{DataType, Model};
+use crate::persistence::Loaded;
+use crate::primitives::{Config, Now, PeerId, Steady};
 use crate::repair::Repairs;
-use crate::storage::Loaded;
-use crate::types::{Config, Now, PeerId, Steady};
 use crate::wire::Record;
 
 /// A record, and the link that it came by.

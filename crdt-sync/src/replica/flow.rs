@@ -90,7 +90,7 @@ use super::rights::Rights;
 use super::view::View;
 use super::{calls, order, rescue, rights};
 use crate::model::{DataType, Model, StateOps as _};
-use crate::types::{Event, Now, Outcome, PeerId};
+use crate::primitives::{Event, Now, Outcome, PeerId};
 use crate::wire::Message;
 
 impl<S: Model> Replica<S> {

@@ -37,8 +37,8 @@ use self::stability::Stability;
 use self::tree::{Candidacy, Tree};
 use super::links::peer::{Lane, Peer};
 use super::view::View;
-use crate::types::few::Few;
-use crate::types::{Now, PeerId, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::{Now, PeerId, Steady};
 use crate::wire::group::Body;
 
 /// A review looks at all links. It may look at this many in a millisecond.

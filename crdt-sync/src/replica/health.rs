@@ -6,8 +6,8 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use crate::model::Model;
+use crate::primitives::{EditError, Now, OverQuota, Transfer};
 use crate::replica::Replica;
-use crate::types::{EditError, Now, OverQuota, Transfer};
 use crate::wire::Violations;
 
 /// The health of a replica. [`is_well`](Self::is_well) sums it up, and a node's `is_ready` does so for a load balancer.
@@ -23,7 +23,7 @@ pub struct Health {
     pub voters: Option<VotersHealth>,
     /// Whether the [sequencer](crate::drive::sequencer) can be used, or why not; none if the node has none.
     #[cfg(feature = "drive")]
-    pub sequencer: Option<Result<(), crate::types::SequencerError>>,
+    pub sequencer: Option<Result<(), crate::primitives::SequencerError>>,
     /// The number of edits made here that no other replica is known to have on disk. They are lost if this disk is.
     pub unshared: u64,
     /// Whether commits are stopped here: [`EditError::Contradicted`].
@@ -47,7 +47,7 @@ pub struct Health {
     /// In a group, a node is not well while more addresses refuse it than are linked with it. An incompatible newcomer
     /// does not affect a member that has data already.
     #[cfg(feature = "drive")]
-    pub refusal: Option<crate::types::ErrorKind>,
+    pub refusal: Option<crate::primitives::ErrorKind>,
     /// Whether the refusal keeps the node from its data.
     #[cfg(feature = "drive")]
     pub(crate) is_shut_out: bool,

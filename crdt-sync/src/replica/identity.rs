@@ -19,9 +19,9 @@ use self::former::Return;
 pub(super) use self::past::NO_OPENING;
 use self::past::Past;
 use super::roster::Roster;
-use crate::storage::{FormerId, Loaded};
-use crate::types::few::Few;
-use crate::types::{Config, Durability, Event, Now, Role, Steady};
+use crate::persistence::{FormerId, Loaded};
+use crate::primitives::few::Few;
+use crate::primitives::{Config, Durability, Event, Now, Role, Steady};
 
 /// Forged dots must not burn ids without end.
 const FRESH_ID_EVERY: Duration = Duration::from_mins(1);

@@ -21,8 +21,8 @@ use std::collections::VecDeque;
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
 use crate::model::Model;
-use crate::types::few::Few;
-use crate::types::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
 use crate::wire::Message;
 
 pub(super) struct Links<S: Model> {

@@ -24,10 +24,10 @@ use self::proposals::Proposals;
 use super::journal::log::Log;
 use super::view::View;
 use crate::model::{DataType, Model};
+use crate::primitives::few::Few;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
 use crate::strong::{Seat, Vote};
-use crate::types::few::Few;
-use crate::types::schedule::Draw;
-use crate::types::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
 use crate::wire::{Message, Record};
 
 pub(super) struct Order<S: Model> {

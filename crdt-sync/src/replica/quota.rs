@@ -19,9 +19,9 @@ use crdt_core::internal::Moves;
 use self::gauge::Measure;
 use self::limit::Limit;
 use crate::model::{DeltaOps as _, Model};
+use crate::primitives::few::Few;
+use crate::primitives::{Now, OverQuota, PeerId, Steady};
 use crate::repair::Amount;
-use crate::types::few::Few;
-use crate::types::{Now, OverQuota, PeerId, Steady};
 #[cfg(feature = "relay")]
 use crate::wire::RepairId;
 

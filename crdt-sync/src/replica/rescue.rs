@@ -33,10 +33,10 @@ use super::identity::is_copied;
 use super::journal::log::Log;
 use super::view::View;
 use crate::model::{Model, StateOps as _};
-use crate::storage::Loaded;
-use crate::types::few::Few;
-use crate::types::schedule::Draw;
-use crate::types::{Event, LinkKind, Now, PeerId, Steady};
+use crate::persistence::Loaded;
+use crate::primitives::few::Few;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Event, LinkKind, Now, PeerId, Steady};
 use crate::wire::Message;
 
 pub(super) struct Rescue<S: Model> {

@@ -25,9 +25,9 @@ use super::delivery::routes::Routes;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::types::few::Few;
-use crate::types::schedule::Draw;
-use crate::types::{Call, Event, Now, Outcome, PeerId, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Call, Event, Now, Outcome, PeerId, Steady};
 use crate::wire::AskRights;
 
 /// How often a question may be passed on.

@@ -24,8 +24,8 @@ use crdt_core::internal::small::{BTreeMap, xxh3_64};
 
 use self::known::Base;
 pub(crate) use self::known::Known;
-use crate::types::few::Few;
-use crate::types::{Limits, Own, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::{Limits, Own, Steady};
 
 /// Whether a replica counts for [`Event::Stable`](crate::Event::Stable).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,8 +9,8 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::dot_store::DotStore;
 
 use crate::model::{Editor, Model, with_editor};
+use crate::primitives::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 use crate::replica::Replica;
-use crate::types::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 
 /// A session on a [`Replica`], for those who build their own driver. A `drive::Node` has a `drive::Session` instead.
 ///
@@ -62,7 +62,7 @@ impl Session {
         token: Option<Token>,
         guarantees: Guarantees,
     ) -> Result<Self, SessionError> {
-        if replica.config().mode != crate::types::Mode::Causal {
+        if replica.config().mode != crate::primitives::Mode::Causal {
             return Err(SessionError::Level(LevelError::NeedsCausal));
         }
         let token = token.unwrap_or_else(|| Token::new(replica.config().scope));
@@ -212,7 +212,7 @@ impl Session {
     }
 
     /// Records a commit of this client. The commit comes after everything that the replica had.
-    pub fn note_commit<S: Model>(&mut self, replica: &Replica<S>, own: crate::types::Own) {
+    pub fn note_commit<S: Model>(&mut self, replica: &Replica<S>, own: crate::primitives::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }

@@ -23,8 +23,8 @@ use super::links::peer::Peer;
 use super::roster::{Roster, Standing};
 use super::voting::Voting;
 use crate::model::{DeltaOps as _, Model};
-use crate::types::few::Few;
-use crate::types::{Config, Durability, FrameError, LinkKind, Open, PeerId};
+use crate::primitives::few::Few;
+use crate::primitives::{Config, Durability, FrameError, LinkKind, Open, PeerId};
 use crate::wire::{Payload, Record};
 
 pub(super) struct View<'a> {

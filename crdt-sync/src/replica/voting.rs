@@ -15,11 +15,11 @@ pub(crate) use alone::{Alone, Mandate};
 use crdt_core::clocks::DotSet;
 use crdt_core::{Document, ReplicaId};
 
-use crate::strong::{Claim, Electorate};
 #[cfg(feature = "drive")]
-use crate::types::SequencerError;
-use crate::types::few::Few;
-use crate::types::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
+use crate::primitives::SequencerError;
+use crate::primitives::few::Few;
+use crate::primitives::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
+use crate::strong::{Claim, Electorate};
 use crate::wire::Announcement;
 
 pub(super) struct Voting {

@@ -9,8 +9,8 @@ use std::collections::VecDeque;
 use crdt_core::clocks::DotSet;
 
 use super::chance::Chance;
-use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage};
-use crate::types::Ticket;
+use crate::persistence::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage};
+use crate::primitives::Ticket;
 
 /// What lies on a disk: kept as a backup, or copied to another machine.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Links between replicas: delay, loss, repetition, reordering, cuts, and links that break.
 
 use super::chance::Chance;
-use crate::types::{LinkKind, PeerId};
+use crate::primitives::{LinkKind, PeerId};
 
 /// What the network does to frames.
 #[derive(Clone, Debug, PartialEq, Eq)]

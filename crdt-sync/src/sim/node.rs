@@ -4,8 +4,8 @@ use crdt_core::ReplicaId;
 
 use super::disk::{Disk, Image};
 use crate::model::Model;
+use crate::primitives::{Now, PeerId, Steady, Ticket, Wall};
 use crate::replica::{Replica, Sleeping};
-use crate::types::{Now, PeerId, Steady, Ticket, Wall};
 
 /// The wall clock of all at the start of a run.
 const WALL_MS: u64 = 1_750_000_000_000;

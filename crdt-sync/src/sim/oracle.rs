@@ -30,9 +30,9 @@ use crdt_core::{Causal, Delta, Merge, ReplicaId};
 
 use super::violation::{Blind, Check, Violation};
 use crate::model::Holds;
+use crate::persistence::Meta;
+use crate::primitives::{Mode, Own, Ticket};
 use crate::replica::Replica;
-use crate::storage::Meta;
-use crate::types::{Mode, Own, Ticket};
 
 /// What a dot names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

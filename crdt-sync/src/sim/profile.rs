@@ -6,8 +6,8 @@ use super::chance::Chance;
 use super::net::{Topology, Weather};
 use super::oracle::identity;
 use super::violation::Check;
-use crate::types::Faults;
-use crate::types::{Config, Durability, LinkKind, Mode, Plan, ScopeId, Voters};
+use crate::primitives::Faults;
+use crate::primitives::{Config, Durability, LinkKind, Mode, Plan, ScopeId, Voters};
 
 /// How one run is set up.
 #[derive(Clone, Debug)]

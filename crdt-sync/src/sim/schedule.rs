@@ -16,7 +16,7 @@ use super::tally::Tally;
 use super::violation::{Check, Violation};
 use super::world::{Transcript, World};
 use crate::model::{Erased, Holds};
-use crate::types::{Faults, Limits};
+use crate::primitives::{Faults, Limits};
 
 /// All of one run: who takes part, and what happens.
 #[derive(Clone, Debug)]
@@ -395,7 +395,7 @@ mod tests {
     #[test]
     fn a_failing_schedule_names_all_that_it_takes_to_run_it_again() {
         let plan = Plan {
-            faults: crate::types::Fault::VersionPrefix.into(),
+            faults: crate::primitives::Fault::VersionPrefix.into(),
             seed: 7,
             steps: 12,
             ..Plan::from_environment(500)

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::chance::Chance;
 use super::disk::Marker;
-use crate::types::{Ack, Level};
+use crate::primitives::{Ack, Level};
 use quickcheck::{Arbitrary, Gen};
 
 /// One thing that happens.

@@ -36,9 +36,9 @@ use super::profile::Profile;
 use super::tally::Tally;
 use super::violation::{Check, Violation};
 use crate::model::{Holds, data_type, with_editor};
+use crate::persistence::Fetch;
+use crate::primitives::{Config, Durability, EditError, Event, Fault, Now, PeerId, Ticket};
 use crate::replica::Replica;
-use crate::storage::Fetch;
-use crate::types::{Config, Durability, EditError, Event, Fault, Now, PeerId, Ticket};
 
 /// A scope under simulation: take steps, look at replicas, let it settle.
 ///
@@ -142,7 +142,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
         // Only among servers that are all linked by streams does the oracle demand that stability waits for members
         // that a writer has not heard of.
-        let has_only_streams = profile.links.iter().all(|kind| *kind == crate::types::LinkKind::Stream);
+        let has_only_streams = profile.links.iter().all(|kind| *kind == crate::primitives::LinkKind::Stream);
         oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
         let nodes = (0..profile.replicas).map(|number| Node::new(number, oracle.fresh_identity())).collect();
@@ -486,9 +486,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Event::BadFrame { peer, error } => {
                 let stranger = self.nodes[node].strangers.contains(&peer);
                 // A datagram may overtake the introduction that belongs before it.
-                let early = matches!(error, crate::types::FrameError::OutOfTurn(_));
+                let early = matches!(error, crate::primitives::FrameError::OutOfTurn(_));
                 // Whether it was damaged is looked at where it arrives.
-                let damaged = error == crate::types::FrameError::Damaged;
+                let damaged = error == crate::primitives::FrameError::Damaged;
                 self.oracle.blind.holds(Check::Peace, stranger || early || damaged || self.oracle.tainted, || {
                     format!("replica {node} refuses a frame of an honest peer: {error}")
                 })?;
@@ -562,7 +562,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.has_page_restarted |= self.nodes[node].was_page;
 
         // Tabs run natively (0), in pages with a store of their own (1), and in pages that share one (2).
-        if let (crate::types::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
+        if let (crate::primitives::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
             self.nodes[node].was_page = true;
             replica.act_as_page(kind == 2);
             replica.flush(now);
@@ -633,11 +633,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.pushes_dropped += stats.pushes_dropped;
         self.tally.repairs_failed += stats.repairs_failed;
         let by = |tier| stats.repairs_by(tier);
-        self.tally.repairs_same += by(crate::types::RepairTier::Same);
-        self.tally.repairs_log += by(crate::types::RepairTier::Log);
-        self.tally.repairs_sketch += by(crate::types::RepairTier::Sketch);
-        self.tally.repairs_live_set += by(crate::types::RepairTier::LiveSet);
-        self.tally.repairs_whole += by(crate::types::RepairTier::Whole);
+        self.tally.repairs_same += by(crate::primitives::RepairTier::Same);
+        self.tally.repairs_log += by(crate::primitives::RepairTier::Log);
+        self.tally.repairs_sketch += by(crate::primitives::RepairTier::Sketch);
+        self.tally.repairs_live_set += by(crate::primitives::RepairTier::LiveSet);
+        self.tally.repairs_whole += by(crate::primitives::RepairTier::Whole);
     }
 
     /// Makes an edit.

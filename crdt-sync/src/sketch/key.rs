@@ -4,7 +4,7 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::internal::small::xxh3_64_with_seed;
 
-use crate::types::Config;
+use crate::primitives::Config;
 
 /// Keys every hash of a repair. Under a key that is not known, nobody can craft dots that never decode or sets that
 /// look equal; under the scope's name, which outsiders may know, crafted dots cost a larger message, never a wrong one.

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use self::world::{End, Flaw, Place, Read, VOTERS, World, id};
 use super::Vote;
-use crate::types::{Config, Fault, ScopeId, Voters};
+use crate::primitives::{Config, Fault, ScopeId, Voters};
 
 /// How much may happen.
 #[derive(Clone, Copy, Debug)]

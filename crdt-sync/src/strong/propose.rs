@@ -7,8 +7,8 @@
 use crdt_core::ReplicaId;
 
 use super::{Here, Vote};
-use crate::types::Ballot;
-use crate::types::few::Few;
+use crate::primitives::Ballot;
+use crate::primitives::few::Few;
 use crate::wire::{Promise, Reply, SlotMessage};
 
 /// The seat of one voter: its vote, and the attempt that it leads, if it does. The attempt is memory only.
@@ -261,7 +261,7 @@ impl<V: Clone> Campaign<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Config, ScopeId, Voters};
+    use crate::primitives::{Config, ScopeId, Voters};
 
     fn id(number: u128) -> ReplicaId {
         ReplicaId::from_u128(number)

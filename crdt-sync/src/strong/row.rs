@@ -18,7 +18,7 @@ use crdt_core::{DecodeError, ReplicaId};
 use super::Vote;
 use super::slot::Accepted;
 use crate::model::{DataType, Model};
-use crate::types::{Ballot, Limits, OpenError};
+use crate::primitives::{Ballot, Limits, OpenError};
 use crate::wire::Record;
 
 const VERSION: u8 = 1;
@@ -101,7 +101,7 @@ mod tests {
         let group = ReplicaId::from_u128(9);
         let (delta, _) = Causal::<OrSet<u64>>::new().edit(&mut Writer::new(group), |set| set.insert(7_u64));
         let record = Record {
-            own: crate::types::Own { replica: group, first: 1, last: 1 },
+            own: crate::primitives::Own { replica: group, first: 1, last: 1 },
             after: DotSet::new(),
             time: Timestamp::new(5, 0),
             payload: crate::wire::Payload::Edit(delta),

@@ -1,7 +1,7 @@
 //! A voter: what it has promised, and what it has accepted.
 
 use super::Here;
-use crate::types::Ballot;
+use crate::primitives::Ballot;
 use crate::wire::Promise;
 
 /// A voter whose store may be an older copy goes up so many rounds. It has forgotten ballots that it was told of, and perhaps

@@ -25,7 +25,7 @@ mod model;
 pub(crate) use claim::Claim;
 pub(crate) use handover::Handover;
 
-use crate::types::{Config, Voters};
+use crate::primitives::{Config, Voters};
 
 /// The voters of a scope, as far as one replica knows.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

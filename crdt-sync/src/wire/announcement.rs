@@ -8,7 +8,7 @@
 use crdt_core::ReplicaId;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
-use crate::types::{FrameError, Voters};
+use crate::primitives::{FrameError, Voters};
 
 pub(crate) const ASK_VOTERS: u8 = 48;
 pub(crate) const VOTERS: u8 = 49;

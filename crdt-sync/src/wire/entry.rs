@@ -12,7 +12,7 @@ use crdt_core::codec::Canonical as _;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::model::{DataType, Model};
-use crate::types::{Limits, SequencerError};
+use crate::primitives::{Limits, SequencerError};
 use crate::wire::Record;
 
 const VERSION: u8 = 1;

@@ -48,7 +48,7 @@ use crdt_core::internal::small::Sort as _;
 use pack::{Packer, Past};
 
 use crate::model::{DataType, Model, data_type};
-use crate::types::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
+use crate::primitives::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
 use crate::wire::announcement::{ASK_VOTERS, VOTERS};
 use crate::wire::record::codec::read_extensions;
 use crate::wire::rights::ASK_RIGHTS;
@@ -182,7 +182,7 @@ pub struct FrameWriter {
     /// Whether the peer takes [`long`] frames.
     pub(crate) writes_long: bool,
     /// The postmark for the next frame.
-    pub(crate) postmark: Option<crate::types::Opening>,
+    pub(crate) postmark: Option<crate::primitives::Opening>,
 }
 
 impl FrameWriter {
@@ -369,7 +369,7 @@ pub struct FrameReader {
     /// An injected fault: damaged frames are read.
     ignores_check: bool,
     /// The postmark of the last frame that was read.
-    pub(crate) postmark: Option<crate::types::Opening>,
+    pub(crate) postmark: Option<crate::primitives::Opening>,
 }
 
 /// The part of a frame before its body.

@@ -17,11 +17,11 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
-use crate::types::{FrameError, Limits};
+use crate::primitives::{FrameError, Limits};
 
 pub(crate) const GROUP: u8 = 50;
 
-/// A message between members of a group. Only for a peer with [`Open::GROUPS`](crate::types::Open::GROUPS).
+/// A message between members of a group. Only for a peer with [`Open::GROUPS`](crate::primitives::Open::GROUPS).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupMessage(pub(crate) Body);
 

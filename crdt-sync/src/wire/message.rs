@@ -6,7 +6,7 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use crate::model::{DeltaOf, Model};
-use crate::types::{Open, Opening, OverQuota, Plan, RefuseReason};
+use crate::primitives::{Open, Opening, OverQuota, Plan, RefuseReason};
 use crate::wire::{AskRights, Record, SlotMessage, TransferMessage};
 
 /// Identifies one repair between two peers. The peer that opens the repair chooses it.

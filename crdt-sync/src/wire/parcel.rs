@@ -21,7 +21,7 @@ use core::fmt;
 use crdt_core::internal::small::xxh3_128;
 
 use crate::model::{DataType, Model};
-use crate::types::{Config, FrameError, LinkKind, Open, RefuseReason};
+use crate::primitives::{Config, FrameError, LinkKind, Open, RefuseReason};
 use crate::wire::frame::outdated;
 use crate::wire::{CancelReason, FrameReader, FrameWriter, Message};
 
@@ -186,7 +186,7 @@ pub(crate) struct Messages<'b> {
     /// Whether release `b7c24c6` packed it, whose sums over dots are other ones.
     pub(crate) is_outdated: bool,
     /// The openings among the messages so far.
-    pub(crate) openings: Vec<crate::types::Opening>,
+    pub(crate) openings: Vec<crate::primitives::Opening>,
 }
 
 impl Messages<'_> {
@@ -252,9 +252,9 @@ pub(crate) fn unpack<'b, S: Model>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::persistence::Loaded;
+    use crate::primitives::{Limits, Now, ScopeId};
     use crate::replica::Replica;
-    use crate::storage::Loaded;
-    use crate::types::{Limits, Now, ScopeId};
     use crate::wire::{CancelReason, RepairId};
     use crdt_core::{OrSet, ReplicaId};
 

@@ -3,7 +3,7 @@
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
-use crate::types::Own;
+use crate::primitives::Own;
 
 /// The same dots, and before them those of the same writers that are in `all` as well, wherever that leaves no gap from a
 /// writer's first dot on. A reader who keeps a union learns nothing wrong by it, and a row without a gap takes an index

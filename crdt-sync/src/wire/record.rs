@@ -9,7 +9,7 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::{Delta, ReplicaId, Timestamp};
 
 use crate::model::{DeltaOf, Model};
-use crate::types::Own;
+use crate::primitives::Own;
 
 /// The content of a record.
 #[derive(Clone)]

@@ -8,7 +8,7 @@ use crdt_core::ReplicaId;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::model::{DataType, DeltaOf, DeltaOps, Model};
-use crate::types::FrameError;
+use crate::primitives::FrameError;
 
 /// The kind of its frame.
 pub(crate) const ASK_RIGHTS: u8 = 34;

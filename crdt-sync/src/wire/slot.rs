@@ -20,7 +20,7 @@ use crdt_core::ReplicaId;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use crate::model::{DataType, Model};
-use crate::types::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
+use crate::primitives::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::{Payload, Record};
 

@@ -1,7 +1,7 @@
 //! Statistics of a replica.
 
 use crate::model::Model;
-use crate::types::{Event, RepairTier};
+use crate::primitives::{Event, RepairTier};
 use crate::wire::Message;
 
 /// The part of the protocol that a message belongs to.

@@ -4,7 +4,7 @@ use crdt_core::clocks::DotSet;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
 use super::frame::sets::{read_live, write_live};
-use crate::types::{FrameError, Limits};
+use crate::primitives::{FrameError, Limits};
 
 pub(super) const OFFER: u8 = 40;
 const KEPT: u8 = 41;

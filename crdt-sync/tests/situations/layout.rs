@@ -10,21 +10,21 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "",
         &[
-            "types",
+            "primitives",
             "platform",
             "model",
             "wire",
-            "storage",
+            "persistence",
             "sketch strong",
             "repair",
             "replica",
-            "stores",
+            "backends",
             "drive sim",
             "relay",
             "app internal sans_io service",
         ],
     ),
-    ("stores", &["permissions", "files", "restore_marker", "redb", "log", "sqlite"]),
+    ("backends", &["permissions", "files", "restore_marker", "redb", "log", "sqlite"]),
     (
         "replica",
         &[
@@ -39,7 +39,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("drive", &["core", "node", "net", "across documents engine policy sequencer"]),
-    ("relay", &["base", "config", "auth", "storage", "documents", "cluster", "connection", "http", "listener"]),
+    ("relay", &["base", "config", "auth", "database", "documents", "cluster", "connection", "http", "listener"]),
 ];
 
 /// These implement `Replica`, or use its methods. The parts do not know it.
@@ -144,7 +144,7 @@ fn the_parts_of_the_relay_keep_to_themselves() {
     for (module, code) in library().iter().filter(|(module, _)| module.len() > 1 && module[0] == "relay") {
         let words: Vec<&str> = code.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
         for backend in ["sqlite", "Sqlite", "rusqlite", "Postgres", "tokio_postgres"] {
-            assert!(module[1] == "storage" || !words.contains(&backend), "{module:?} names {backend}");
+            assert!(module[1] == "database" || !words.contains(&backend), "{module:?} names {backend}");
         }
         assert!(!code.contains("impl Relay {"), "{module:?} extends the relay");
         for level in ["debug", "info", "warn", "error"] {
@@ -154,11 +154,11 @@ fn the_parts_of_the_relay_keep_to_themselves() {
 }
 
 #[test]
-fn only_the_stores_keep_files_and_sqlite_needs_no_redb() {
+fn only_the_backends_keep_files_and_sqlite_needs_no_redb() {
     for (module, code) in library() {
         let forbidden: &[&str] = match &module[..] {
-            [first, ..] if first == "storage" => &["fs", "redb"],
-            [first, second, ..] if first == "stores" && second == "sqlite" => &["redb", "RedbStorage"],
+            [first, ..] if first == "persistence" => &["fs", "redb"],
+            [first, second, ..] if first == "backends" && second == "sqlite" => &["redb", "RedbStorage"],
             _ => &[],
         };
         // The name of the feature is a string, so it keeps its quotes.
@@ -171,7 +171,7 @@ fn only_the_stores_keep_files_and_sqlite_needs_no_redb() {
 fn a_wrong_import_is_found_however_it_is_spelled() {
     let module = ["replica", "journal", "batch"].map(String::from);
     for (code, is_allowed) in [
-        ("use crate::types::{Config, few::{self as _, Few}};", true),
+        ("use crate::primitives::{Config, few::{self as _, Few}};", true),
         ("use super::super::roster::Roster;", true),
         ("use crate::Config;", false),
         ("use crate::replica::Replica;", false),

@@ -227,12 +227,14 @@ impl Specification for WholeJsonValues {
 /// can tell only if somebody has created their container again at the same time. Then each choice allows one value.
 #[cfg(test)]
 #[derive(Debug)]
-pub(crate) struct SweptJson;
+#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
+pub struct SweptJson;
 
 /// The values that a reader may see. A state has one. Two of these are equal if they share a value.
 #[cfg(test)]
 #[derive(Debug)]
-pub(crate) struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
+#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
+pub struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
 
 #[cfg(test)]
 impl PartialEq for AnyOf {

@@ -12,11 +12,13 @@ use std::prelude::rust_2024::*;
 /// The longest tuple shows. Each number is that of the greatest write by timestamp and writer, among those that nobody
 /// has replaced. A removal and a creation replace all that they saw.
 #[derive(Debug)]
-pub(crate) struct MergedTuple;
+#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
+pub struct MergedTuple;
 
 /// Like [`MergedTuple`], but the tuple of the greatest creation shows, with only the writes that were made in it.
 #[derive(Debug)]
-pub(crate) struct WholeTuple;
+#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
+pub struct WholeTuple;
 
 /// A length, and in `WholeJson` the creation.
 type Family = (usize, Option<EventId>);

@@ -6,7 +6,7 @@ use crdt_core::{MvRegister, OrMap, Value};
 
 use super::flow::Stage;
 use crate::drive::core::Data;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// Data that can take part in a [`Transaction`](super::Transaction).
 ///

@@ -10,7 +10,7 @@ use super::scope::{self, Label, Scope};
 use crate::drive::core::later::Later;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// Finishes transactions that their coordinators abandoned. It completes the committed ones, and aborts all others.
 ///

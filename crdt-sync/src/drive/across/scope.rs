@@ -7,7 +7,7 @@ use super::{InFlight, Participant, TransactionId};
 use crate::drive::core::later::Later;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// A transaction with its scopes, the home first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

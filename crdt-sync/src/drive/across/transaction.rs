@@ -10,7 +10,7 @@ use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
-use crate::types::{Call, NodeError, ScopeId};
+use crate::primitives::{Call, NodeError, ScopeId};
 
 /// Parts in several scopes that take effect together or not at all. The [module](super) has an example.
 #[must_use = "nothing happens before `commit`"]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use super::watch::Watch;
-use crate::types::{Call, Outcome};
+use crate::primitives::{Call, Outcome};
 
 /// Where the answer to one call appears. Whoever drops it waits no longer, and the call ends.
 pub(crate) struct Answering {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::Driver;
 use super::pool::Timer;
-use crate::types::{Now, Steady, Wall};
+use crate::primitives::{Now, Steady, Wall};
 
 /// The one timer of a node.
 #[derive(Default)]

@@ -13,8 +13,8 @@ use std::task::{Context, Poll};
 
 use super::pool::Jobs;
 use super::watch::Watch;
-use crate::storage::{Batch, Fetch, LogRecord, Persist, Stage, Storage};
-use crate::types::{StorageError, Ticket};
+use crate::persistence::{Batch, Fetch, LogRecord, Persist, Stage, Storage};
+use crate::primitives::{StorageError, Ticket};
 
 /// Something that wants the store for itself.
 pub(crate) type Errand = Box<dyn FnOnce(&mut dyn Storage) + Send>;

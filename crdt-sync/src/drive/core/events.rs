@@ -10,7 +10,7 @@ use super::random::fresh_id;
 use super::refusal::Refusal;
 use super::watch::Watch;
 use super::{Driver, Machine};
-use crate::types::{Event, FrameError};
+use crate::primitives::{Event, FrameError};
 
 /// Events that wait for one subscriber; the oldest make room for new ones.
 const EVENTS_MAX: usize = 1_024;

@@ -12,7 +12,7 @@ use crdt_core::changes::Step;
 use super::Driver;
 use super::any::AnyReplica;
 use super::watch::Watch;
-use crate::types::NodeError;
+use crate::primitives::NodeError;
 
 /// Counts the writes at the path of one follower, and the end of its node.
 pub(crate) struct Signal {

@@ -4,8 +4,8 @@
 
 use super::Driver;
 use super::any::AnyReplica;
+use crate::primitives::{EditError, ErrorKind, Now};
 use crate::replica::Health;
-use crate::types::{EditError, ErrorKind, Now};
 
 /// Why the node's group refuses it.
 #[cfg(feature = "foca")]

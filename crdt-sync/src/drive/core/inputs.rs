@@ -12,7 +12,7 @@ use super::Driver;
 use super::any::AnyReplica;
 use super::calls::Calls;
 use super::link::Outgoing;
-use crate::types::{EditError, NodeError, Now, PeerId};
+use crate::primitives::{EditError, NodeError, Now, PeerId};
 use crate::wire::ParcelError;
 
 impl Driver {

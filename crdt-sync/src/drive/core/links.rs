@@ -6,7 +6,7 @@
 use super::any::AnyReplica;
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::types::{FrameError, LinkKind, Now, PeerId};
+use crate::primitives::{FrameError, LinkKind, Now, PeerId};
 
 impl Driver {
     /// Adds a link over a stream, and lets `prepare` configure it in the replica. Returns its id and its outgoing

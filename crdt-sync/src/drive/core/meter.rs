@@ -10,8 +10,8 @@ use core::time::Duration;
 use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
 use super::any::AnyReplica;
+use crate::primitives::{Now, RepairTier, Steady};
 use crate::replica::Health;
-use crate::types::{Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier, Violations};
 
 /// The lag and the health cost a look at every active replica, so they are looked at no oftener.

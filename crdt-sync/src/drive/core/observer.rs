@@ -9,7 +9,7 @@ use crdt_core::ReplicaId;
 
 use super::any::AnyReplica;
 use super::{Driver, Machine};
-use crate::types::{NodeError, PeerId, Steady};
+use crate::primitives::{NodeError, PeerId, Steady};
 
 /// Above this many waiting bytes a link gets no gossip: edits go first.
 const WAITING_BYTES_MAX: usize = 64 << 10;
@@ -25,7 +25,7 @@ pub(crate) struct Addressed {
 
 /// Hears what happens in a node. It is called under the node's lock, so it must not call the node.
 pub(crate) trait Observer: Any + Send {
-    fn event(&mut self, _: &crate::types::Event) {}
+    fn event(&mut self, _: &crate::primitives::Event) {}
 
     /// The other end of a link has said who it is.
     fn link_opened(&mut self, _peer: PeerId, _replica: ReplicaId, _now: Steady) {}

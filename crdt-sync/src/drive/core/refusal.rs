@@ -3,7 +3,7 @@
 use std::{fmt, io};
 
 use crate::model::Erased;
-use crate::types::{ErrorKind, Limits, LinkKind, RefuseReason, ScopeId};
+use crate::primitives::{ErrorKind, Limits, LinkKind, RefuseReason, ScopeId};
 use crate::wire::{FrameWriter, Message, Refuse};
 
 /// Why one end refused the other, as far as it says when to try again.

@@ -9,8 +9,8 @@ use crdt_core::ReplicaId;
 
 use super::any::AnyReplica;
 use crate::model::Erased;
+use crate::primitives::{FrameError, Now, PeerId};
 use crate::replica::Sleeping;
-use crate::types::{FrameError, Now, PeerId};
 
 /// The replica in either state. `Driver::lock` wakes it, so its callers can treat it as a replica. After
 /// `Driver::lock_without_waking`, only the methods here may be called.

@@ -25,8 +25,8 @@ use super::disk::Task;
 use super::lock::Locked;
 use super::resident::Resident;
 use super::{Driver, Machine, aside};
-use crate::storage::Loaded;
-use crate::types::{NodeError, Now, Steady};
+use crate::persistence::Loaded;
+use crate::primitives::{NodeError, Now, Steady};
 
 /// A document that is asked to sleep does so in the first pause of this length.
 const SHORT_PAUSE: Duration = Duration::from_millis(250);

@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 use super::disk::{Done, Report, Task};
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::types::{NodeError, Ticket};
+use crate::primitives::{NodeError, Ticket};
 
 /// How far the disk is.
 #[derive(Debug, Default)]

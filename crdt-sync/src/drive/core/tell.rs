@@ -3,7 +3,7 @@
 use crdt_core::ReplicaId;
 use tracing::{debug, error, info, trace, warn};
 
-use crate::types::{Event, RepairTier};
+use crate::primitives::{Event, RepairTier};
 use crate::wire::Stats;
 
 /// Tells of one event. Whatever is part of an ordinary day is for those who look for a fault; what somebody should look

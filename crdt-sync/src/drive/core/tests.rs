@@ -8,8 +8,8 @@ use crdt_core::{OrSet, Timestamp};
 
 use super::*;
 use crate::drive::node::Node;
-use crate::storage::MemoryStorage;
-use crate::types::{Config, LinkKind, Open, ScopeId};
+use crate::persistence::MemoryStorage;
+use crate::primitives::{Config, LinkKind, Open, ScopeId};
 use crate::wire::{FrameWriter, Message};
 
 type Set = OrSet<u64>;
@@ -80,7 +80,7 @@ fn stamps_follow_a_peer_whose_clock_is_ahead() {
     let (node, _) = node_with_an_edit();
     let mut other = Other::up(&node);
     other.is(&node, 1);
-    let own = crate::types::Own { replica: ReplicaId::from_u128(1), first: 1, last: 1 };
+    let own = crate::primitives::Own { replica: ReplicaId::from_u128(1), first: 1, last: 1 };
     let time = Timestamp::new(node.stamp().ms() + config().limits.skew_ms_max / 2, 0);
     let payload = crate::wire::Payload::Edit(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
     let record = crate::wire::Record { own, after: DotSet::new(), time, payload, extensions: Vec::new() };

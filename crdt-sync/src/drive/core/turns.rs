@@ -22,7 +22,7 @@ use super::link::Outgoing;
 use super::load::Load;
 use super::watch::Watch;
 use super::{Driver, Machine};
-use crate::types::{ScopeId, Steady};
+use crate::primitives::{ScopeId, Steady};
 use crate::wire::frame::{GOSSIP, PUSH};
 
 /// So many bytes may wait on a link for the end of a turn. More are written at once, and count as its backlog.

@@ -28,7 +28,7 @@ use crate::drive::node::error::Error;
 use crate::drive::node::follow::Follower;
 use crate::drive::node::presence::Presence;
 use crate::model::{DeltaOps as _, Erased, ErasedDelta, Holds as _, data_type, with_editor};
-use crate::types::{ErrorKind, NodeError, Ticket};
+use crate::primitives::{ErrorKind, NodeError, Ticket};
 
 const UNDO_STEPS_MAX: usize = 200;
 /// Pages take the same.

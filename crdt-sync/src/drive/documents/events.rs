@@ -11,7 +11,7 @@ use crdt_core::migrations::Migration;
 
 use super::Status;
 use crate::drive::core::watch::Watch;
-use crate::types::Event;
+use crate::primitives::Event;
 
 const WAITING_MAX: usize = 1_024;
 

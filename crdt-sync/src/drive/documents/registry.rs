@@ -18,7 +18,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::websocket::Endpoint;
 use crate::drive::node::error::Error;
-use crate::types::NodeError;
+use crate::primitives::NodeError;
 
 /// So long closing waits for edits that are on their way. The others are sent when the store is next opened.
 const LAST_EDITS_WITHIN: Duration = Duration::from_secs(2);

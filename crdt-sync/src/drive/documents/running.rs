@@ -30,7 +30,7 @@ use crate::drive::net::websocket::{self, Greeting as _};
 use crate::drive::node::any::AnyNode;
 use crate::drive::node::error::Error;
 use crate::model::{DataType, Edited, Erased};
-use crate::types::{Config, Event, Now, PeerId, ScopeId, Steady, Ticket};
+use crate::primitives::{Config, Event, Now, PeerId, ScopeId, Steady, Ticket};
 
 pub(super) struct Running {
     pub(super) tracker: Arc<Watch<Tracker>>,

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::Schema;
 use crate::drive::node::error::Error;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// The id of a seed begins with so many zeros. Where the greater id wins, a user does.
 const LOW_BYTES: usize = 5;

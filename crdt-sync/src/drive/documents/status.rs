@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::drive::node::error::Error;
-use crate::types::ErrorKind;
+use crate::primitives::ErrorKind;
 
 /// The sync and storage status of a document, ordered from best to worst. In every status up to and including
 /// `UpdateNeeded`, edits work and are stored.

@@ -13,15 +13,15 @@ use crdt_core::clocks::DotSet;
 
 use super::conflicts::Unheard;
 use super::registry::Claim;
+use crate::backends::log::document::DocumentStorage;
+use crate::backends::log::{Backend as _, Catalog as _, Done, Outbox as _, Stored, WriteMetadata, wait};
+use crate::backends::sqlite::{Host, Sqlite, file};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::drive::node::error::Error;
-use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
-use crate::stores::log::document::DocumentStorage;
-use crate::stores::log::{Backend as _, Catalog as _, Done, Outbox as _, Stored, WriteMetadata, wait};
-use crate::stores::sqlite::{Host, Sqlite, file};
-use crate::types::{PeerId, ScopeId, StorageError};
+use crate::persistence::{Batch, Loaded, LogRecord, Snapshot, Storage};
+use crate::primitives::{PeerId, ScopeId, StorageError};
 
 /// It has no content, as a damaged one reads.
 const MARK: Vec<u8> = Vec::new();

@@ -13,11 +13,11 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::{Doc, Documents, Promise, Schema};
+use crate::backends::log::Catalog as _;
 use crate::drive::core::later::Later;
 use crate::drive::node::error::Error;
 use crate::platform::time::now_ms;
-use crate::stores::log::Catalog as _;
-use crate::types::{ErrorKind, NodeError, ScopeId};
+use crate::primitives::{ErrorKind, NodeError, ScopeId};
 
 /// So long a call waits for edits to reach the relay, or this device.
 const SYNC_WITHIN: Duration = Duration::from_secs(5);

@@ -15,8 +15,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::cursor::Cursor;
 use super::pieces::Pieces;
 use crate::model::Erased;
+use crate::primitives::Config;
 use crate::replica::{Inbox, missing_cause};
-use crate::types::Config;
 use crate::wire::Record;
 
 pub(super) struct Ledger {

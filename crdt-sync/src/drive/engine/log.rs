@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use futures_util::Stream;
 
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// A message system that keeps a log for each scope. Implement it to ride on your own.
 ///

@@ -19,7 +19,7 @@ use self::credentials::Identity;
 use super::{Engine, EngineError, Pages, Reply};
 use crate::drive::net::buffers::Buffers;
 use crate::drive::net::trust::Authorities;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// NATS JetStream (feature `engine-nats`). It needs a server of version 2.9 or later. Clones share one connection.
 ///

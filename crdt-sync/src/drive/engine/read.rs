@@ -17,7 +17,7 @@ use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
 use crate::drive::core::any::AnyReplica;
-use crate::types::{FrameError, Now};
+use crate::primitives::{FrameError, Now};
 use crate::wire::ParcelError;
 
 impl Rider {

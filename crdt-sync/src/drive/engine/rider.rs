@@ -22,7 +22,7 @@ use crate::drive::core::random::random;
 use crate::drive::net::backoff::Backoff;
 use crate::drive::net::buffers::{Buffered, Buffers};
 use crate::drive::net::hint::AnyHint;
-use crate::types::{Config, Durability};
+use crate::primitives::{Config, Durability};
 
 pub(super) struct Rider {
     pub(super) hint: AnyHint,

@@ -9,7 +9,7 @@ use crdt_core::clocks::DotSet;
 
 use super::EngineError;
 use crate::drive::core::watch::Watch;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// How a ride is doing, and what it has done since it began.
 #[derive(Clone, Debug, Default)]

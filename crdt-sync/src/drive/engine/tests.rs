@@ -7,8 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::*;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::buffers::testing::{Bounded, NO_ROOM};
-use crate::storage::MemoryStorage;
-use crate::types::{Config, ScopeId};
+use crate::persistence::MemoryStorage;
+use crate::primitives::{Config, ScopeId};
 
 const LONG: Duration = Duration::from_mins(1);
 

@@ -15,7 +15,7 @@ use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::{Refusal, no_room_frame, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::types::PeerId;
+use crate::primitives::PeerId;
 
 /// A listener or a connection that runs in the background until this is dropped.
 #[derive(Debug)]

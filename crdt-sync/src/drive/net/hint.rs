@@ -33,7 +33,7 @@ use crate::drive::core::later::Later;
 use crate::drive::core::link::Outgoing;
 use crate::drive::node::Node;
 use crate::drive::node::shared::Shared;
-use crate::types::{FrameError, LinkKind, Now, PeerId};
+use crate::primitives::{FrameError, LinkKind, Now, PeerId};
 use crate::wire::frame::PUSH;
 
 /// Opens a hint link. A frame has at most `frame_bytes_max` bytes, unless a single record is longer.

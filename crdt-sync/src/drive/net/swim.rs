@@ -16,8 +16,8 @@ use foca::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::types::Steady;
-use crate::types::schedule::Draw;
+use crate::primitives::Steady;
+use crate::primitives::schedule::Draw;
 
 /// So many bytes of one message: it fits a datagram beside the head of its frame.
 pub(super) const BYTES_MAX: usize = 1_100;

@@ -37,7 +37,7 @@ use crate::drive::core::link::Outgoing;
 use crate::drive::core::refusal::{Refusal, no_room_frame, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::types::{Limits, Now, PeerId};
+use crate::primitives::{Limits, Now, PeerId};
 use crate::wire::frame::{PUSH, is_notice};
 
 /// How a link is encrypted and authenticated.

@@ -48,7 +48,7 @@ use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
 use crate::drive::core::refusal::{DELETED, Goodbye, Refusal, kind_of_link};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::types::{ErrorKind, Limits};
+use crate::primitives::{ErrorKind, Limits};
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";

@@ -17,7 +17,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
 use crate::drive::core::{Data, Driver};
-use crate::types::{Ack, Call, LevelError, NodeError, Now, Outcome, Receipt};
+use crate::primitives::{Ack, Call, LevelError, NodeError, Now, Outcome, Receipt};
 
 /// Other replicas did not confirm an edit. Unless the node refused the edit, it remains applied and keeps replicating.
 #[derive(Debug)]

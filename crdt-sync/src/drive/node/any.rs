@@ -16,7 +16,7 @@ use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::drive::core::workers::Workers;
 use crate::drive::core::{Data, Driver, now_since};
 use crate::model::{DataType, Erased};
-use crate::types::{Config, NodeError, Ticket};
+use crate::primitives::{Config, NodeError, Ticket};
 
 /// A handle like [`Node`], for code that never looks at the data.
 #[derive(Clone)]

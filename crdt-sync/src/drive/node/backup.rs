@@ -10,8 +10,8 @@ use std::thread;
 use super::Node;
 use crate::drive::core::Data;
 use crate::drive::core::watch::Watch;
-use crate::storage::Snapshot;
-use crate::types::NodeError;
+use crate::persistence::Snapshot;
+use crate::primitives::NodeError;
 
 /// # Backups
 ///

@@ -8,7 +8,7 @@ use crdt_core::clocks::DotSet;
 use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::Data;
-use crate::types::{NodeError, Ticket};
+use crate::primitives::{NodeError, Ticket};
 use crate::wire::ParcelError;
 
 /// # Without a link

@@ -28,8 +28,8 @@ use crate::drive::core::any::{AnyReplica, AnyState};
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
 use crate::model::{Edited, Effect, Erased, ErasedDelta, run_edit};
+use crate::primitives::{Call, EditError, Level, NodeError, Outcome, OverQuota, Own, Steady};
 use crate::replica;
-use crate::types::{Call, EditError, Level, NodeError, Outcome, OverQuota, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
 #[derive(Debug)]
@@ -544,7 +544,7 @@ async fn catch_up(core: &Shared, by: Steady) -> Result<(), CommitError<()>> {
     } else {
         let asked: Result<Result<Answering, _>, _> = core.ask(|replica, calls, now| {
             let call = replica.ask(&Level::linearizable(), None, by, now)?;
-            Ok::<_, crate::types::LevelError>(calls.expect(call))
+            Ok::<_, crate::primitives::LevelError>(calls.expect(call))
         });
         let no_order = |_| CommitError::Node(NodeError::Refused(EditError::NoOrder));
         asked.map_err(CommitError::Node)?.map_err(no_order)?.outcome().await

@@ -10,8 +10,8 @@ use super::reading::ReadError;
 use super::rights::RightsError;
 use super::session::WriteError;
 use crate::drive::core::refusal::kind_of_link;
-use crate::types::ErrorKind::{self, *};
-use crate::types::{EditError, LevelError, NodeError, StorageError, StorageFault};
+use crate::primitives::ErrorKind::{self, *};
+use crate::primitives::{EditError, LevelError, NodeError, StorageError, StorageFault};
 
 type Cause = dyn std::error::Error + Send + Sync;
 

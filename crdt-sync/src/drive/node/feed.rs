@@ -12,8 +12,8 @@ use super::until::look_until;
 use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
-use crate::storage::{FeedCursor, FeedEntry, FeedError};
-use crate::types::Now;
+use crate::persistence::{FeedCursor, FeedEntry, FeedError};
+use crate::primitives::Now;
 
 impl<S: Data> Node<S> {
     /// Waits for entries of the [`Feed`](crate::feed::Feed) after a cursor. It resolves to the oldest ones, at most `count_max`,

@@ -19,7 +19,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::followers::Signal;
 use crate::drive::core::later::Later;
 use crate::drive::core::{Data, Driver};
-use crate::types::{ErrorKind, NodeError};
+use crate::primitives::{ErrorKind, NodeError};
 
 impl<S: Data> Node<S> {
     /// Follows one key or path. The [`Follower`] gives the result of `read`: first for the present data, and then after

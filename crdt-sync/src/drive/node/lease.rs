@@ -37,7 +37,7 @@ use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::model::{Erased, with_editor};
-use crate::types::{NodeError, Outcome, Steady};
+use crate::primitives::{NodeError, Outcome, Steady};
 
 /// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::types::Red) for
 /// [`Node::lease`].
@@ -119,7 +119,7 @@ impl LeaseError {
             CommitError::Refused(()) => None,
             CommitError::NoMajority => Some(Self::NoMajority),
             CommitError::Unknown { .. } => Some(Self::Unknown),
-            CommitError::OverQuota(_) => Some(Self::Node(NodeError::Refused(crate::types::EditError::TooLarge))),
+            CommitError::OverQuota(_) => Some(Self::Node(NodeError::Refused(crate::primitives::EditError::TooLarge))),
             CommitError::Node(error) => Some(Self::Node(error)),
             CommitError::Contended { .. } | CommitError::Busy | CommitError::NotYet => Some(Self::Busy),
         }
@@ -449,8 +449,8 @@ fn is_final(error: &CommitError<()>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::MemoryStorage;
-    use crate::types::{Config, EditError, ScopeId};
+    use crate::persistence::MemoryStorage;
+    use crate::primitives::{Config, EditError, ScopeId};
 
     crdt_core::fields! { struct Office { jobs: crdt_core::types::Red<Leases> } }
 

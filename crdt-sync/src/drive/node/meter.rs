@@ -8,7 +8,7 @@ use metrics::{Counter, counter, histogram};
 
 use super::commit::CommitError;
 use super::reading::{Answer, ReadError};
-use crate::types::{Achieved, Guarantees, Outcome, Own};
+use crate::primitives::{Achieved, Guarantees, Outcome, Own};
 
 /// The parts of a level, the most costly first.
 const PARTS: [&str; 6] = ["stable", "committed", "quorum", "bounded", "session", "eventual"];
@@ -23,7 +23,7 @@ pub(super) struct Reads {
 impl Reads {
     /// Counts a finished read by its level, by what it has achieved, and by its outcome. A read that has missed its
     /// level counts with its best answer, if it has one.
-    pub(super) fn count<R>(&self, level: &crate::types::Level, read: &Result<Answer<R>, ReadError<R>>) {
+    pub(super) fn count<R>(&self, level: &crate::primitives::Level, read: &Result<Answer<R>, ReadError<R>>) {
         let missed = match read {
             Ok(answer) => return self.count_met(level, &answer.achieved),
             Err(missed) => missed,
@@ -41,7 +41,7 @@ impl Reads {
 
     /// Counts a read that has met its level, with a cached counter.
     #[inline]
-    pub(super) fn count_met(&self, level: &crate::types::Level, got: &Achieved) {
+    pub(super) fn count_met(&self, level: &crate::primitives::Level, got: &Achieved) {
         let part = part_achieved(got);
         self.met[part_asked(level)][part].get_or_init(|| reads(level, PARTS[part], "met")).increment(1);
         record_age(level, got);
@@ -49,12 +49,12 @@ impl Reads {
 }
 
 /// Looks up the counter for reads with these labels.
-fn reads(level: &crate::types::Level, achieved: &'static str, outcome: &'static str) -> Counter {
+fn reads(level: &crate::primitives::Level, achieved: &'static str, outcome: &'static str) -> Counter {
     counter!("crdt_sync_reads", "level" => PARTS[part_asked(level)], "achieved" => achieved, "outcome" => outcome)
 }
 
 /// Records how old the data of a read may be, if its level bounds that age.
-fn record_age(level: &crate::types::Level, got: &Achieved) {
+fn record_age(level: &crate::primitives::Level, got: &Achieved) {
     if let Some(age) = level.age().and(got.age) {
         histogram!("crdt_sync_read_age_seconds").record(age);
     }
@@ -62,7 +62,7 @@ fn record_age(level: &crate::types::Level, got: &Achieved) {
 
 /// Returns the index in `PARTS` of the most costly part that a level asks for.
 #[inline]
-fn part_asked(level: &crate::types::Level) -> usize {
+fn part_asked(level: &crate::primitives::Level) -> usize {
     let session = level.guarantees() != Guarantees::NONE;
     most_costly([level.is_stable(), level.is_committed(), level.asks_quorum(), level.age().is_some(), session])
 }

@@ -22,7 +22,7 @@ use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Data, Driver};
-use crate::types::{NodeError, PeerId, Steady};
+use crate::primitives::{NodeError, PeerId, Steady};
 
 /// The most that somebody may show: the ids of over 6,000 selected items.
 const STATE_BYTES_MAX: usize = 256 << 10;

@@ -25,8 +25,8 @@ use crate::drive::core::Data;
 use crate::drive::core::any::{AnyReplica, AnyState, typed};
 use crate::drive::core::calls::{Answering, Calls};
 use crate::drive::core::later::Later;
+use crate::primitives::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
 use crate::replica::Session;
-use crate::types::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
 
 /// What a read returned, and what it may rely on.
 ///

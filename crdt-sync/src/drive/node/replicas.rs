@@ -16,8 +16,8 @@ use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
+use crate::primitives::{EditError, NodeError, Outcome, Receipt, Ticket};
 use crate::replica::ReplicaStatus;
-use crate::types::{EditError, NodeError, Outcome, Receipt, Ticket};
 
 impl<S: Data> Node<S> {
     /// Lists the other replicas that this node knows of, without the retired ones.

@@ -16,7 +16,7 @@ use crate::drive::core::Data;
 use crate::drive::core::any::{AnyState, typed};
 use crate::drive::core::later::Later;
 use crate::model::{Erased, ErasedDelta, Holds as _};
-use crate::types::{NodeError, Outcome};
+use crate::primitives::{NodeError, Outcome};
 
 /// This node does not have enough rights to spend. It keeps any rights that it received during the call.
 #[derive(Debug)]

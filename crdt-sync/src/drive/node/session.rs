@@ -20,8 +20,8 @@ use super::{Node, guarded};
 use crate::drive::core::Data;
 use crate::drive::core::any::AnyEditor;
 use crate::drive::core::later::Later;
+use crate::primitives::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, Ticket, Token};
 use crate::replica::{self, SessionError, last_of};
-use crate::types::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, Ticket, Token};
 
 /// A session: the sequence of reads and edits of one client. The client always sees what it has written and read before,
 /// also when it moves to another [`Node`].

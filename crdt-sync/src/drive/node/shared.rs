@@ -19,8 +19,8 @@ use crate::drive::core::Driver;
 use crate::drive::core::any::{AnyEditor, AnyReplica};
 use crate::drive::core::watch::Watch;
 use crate::model::{DeltaOps as _, ErasedDelta};
+use crate::primitives::{NodeError, Ticket};
 use crate::replica::Health;
-use crate::types::{NodeError, Ticket};
 use crate::wire::Stats;
 
 /// The core of a node, and the state that only its callers need. Holding this does not keep the node running.

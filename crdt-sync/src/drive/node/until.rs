@@ -11,7 +11,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Data, Driver};
-use crate::types::{NodeError, Outcome, Steady};
+use crate::primitives::{NodeError, Outcome, Steady};
 
 impl<S: Data> Node<S> {
     /// Waits until the closure returns `Some` for the data. Resolves to that value, or to `None` on timeout. A crash of

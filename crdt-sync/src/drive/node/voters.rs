@@ -16,8 +16,8 @@ use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
+use crate::primitives::{Ack, Call, EditError, Level, LevelError, NodeError, Now, Outcome, SealError, Steady, Voters};
 use crate::strong::Electorate;
-use crate::types::{Ack, Call, EditError, Level, LevelError, NodeError, Now, Outcome, SealError, Steady, Voters};
 
 /// How often the node looks whether the new voters are linked.
 const LOOK_EVERY: Duration = Duration::from_millis(50);

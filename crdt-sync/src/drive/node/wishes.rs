@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::task::Poll;
 
 use super::shared::Shared;
-use crate::types::{NodeError, Outcome, Steady};
+use crate::primitives::{NodeError, Outcome, Steady};
 
 #[derive(Debug, Default)]
 pub(crate) struct Wishes {

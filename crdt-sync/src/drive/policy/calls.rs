@@ -15,7 +15,7 @@ use crate::drive::node::acking::{AckError, Home as _, receipt};
 use crate::drive::node::commit::CommitError;
 use crate::drive::node::reading::{Answer, ReadError, read};
 use crate::drive::node::session::{Session, WriteError};
-use crate::types::{Ack, Level};
+use crate::primitives::{Ack, Level};
 
 impl<S: Data> Session<S> {
     /// Makes the next read or write as the rules say.

@@ -2,7 +2,7 @@
 
 use super::{Adapt, Flaw, Sla};
 use crate::drive::core::Driver;
-use crate::types::{Ack, Level};
+use crate::primitives::{Ack, Level};
 
 /// How some data is read and written.
 ///

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::Pattern;
-use crate::types::LevelError;
+use crate::primitives::LevelError;
 
 /// The rules can't be used. Whoever wrote them has to change them.
 #[derive(Clone, PartialEq, Eq, Debug)]

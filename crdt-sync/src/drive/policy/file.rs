@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::pattern::Operation;
 use super::{Adapt, CutOff, Pattern, Policy, PolicyError, Rules, Sla, Write};
-use crate::types::{Ack, Level};
+use crate::primitives::{Ack, Level};
 
 const LEVELS_MAX: usize = 8;
 

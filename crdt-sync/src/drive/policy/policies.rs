@@ -7,7 +7,7 @@ use super::adapt::Step;
 use super::pattern::Operation;
 use super::sla::{Counts, Verdict};
 use super::{Pattern, Policy, Report, Rules};
-use crate::types::Level;
+use crate::primitives::Level;
 
 /// Rules that were checked. Share them between all sessions, for example in an `Arc`.
 #[derive(Debug)]

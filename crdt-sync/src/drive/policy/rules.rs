@@ -6,7 +6,7 @@ use super::pattern::Operation;
 use super::{Flaw, Pattern, Policies, Policy, PolicyError, Write, on};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::types::Level;
+use crate::primitives::Level;
 
 /// Rules that are not checked yet. The first one that matches a call decides.
 #[derive(Clone, PartialEq, Debug)]

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::Pattern;
-use crate::types::Level;
+use crate::primitives::Level;
 
 /// An SLA is judged by so many of the latest calls. A good year must not hide a bad hour.
 const RECENT: usize = 1_000;

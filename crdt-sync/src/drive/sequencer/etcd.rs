@@ -12,7 +12,7 @@ use ureq::Agent;
 use super::{Page, Sequencer};
 use crate::drive::net::http;
 use crate::drive::net::trust::{self, Authorities};
-use crate::types::{ScopeId, SequencerError};
+use crate::primitives::{ScopeId, SequencerError};
 
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
 

@@ -12,7 +12,7 @@ use tokio_postgres::{Config, Error, Row, Socket};
 
 use super::{Page, Sequencer};
 use crate::drive::net::postgres::{self, Address, Hosts, Session};
-use crate::types::{ScopeId, SequencerError};
+use crate::primitives::{ScopeId, SequencerError};
 
 /// Runs on each new connection. Nodes that start together take a lock, because `if not exists` alone can fail in a race.
 const SET_UP: &str = "

@@ -22,7 +22,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
 use crate::model::Erased;
-use crate::types::{NodeError, Now, ScopeId, SequencerError, Steady};
+use crate::primitives::{NodeError, Now, ScopeId, SequencerError, Steady};
 use crate::wire::Entry;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

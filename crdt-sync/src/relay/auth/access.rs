@@ -14,10 +14,10 @@ use tokio::sync::Semaphore;
 
 use super::hook::{Hook, Question};
 use super::signed::{Signed, Unfit};
+use crate::primitives::ScopeId;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::validation::closed_table_advice;
 use crate::relay::config::{DocumentAccess, RelayConfig, RelayConfigError, Tokens};
-use crate::types::ScopeId;
 
 /// So many open connections are judged again at a time.
 const RECHECKS_MAX: usize = 16;

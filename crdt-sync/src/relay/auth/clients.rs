@@ -18,11 +18,11 @@ use tokio::sync::{Notify, broadcast};
 
 use super::access::{Access, Pass};
 use crate::drive::core::watch::Watch;
+use crate::primitives::ScopeId;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::metrics::count_refused;
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
 use crate::relay::config::{ClientLimits, RelayLimits};
-use crate::types::ScopeId;
 
 /// Refused connections of one address that may wait at a time to be told why. Others are closed without a word.
 const REFUSALS_MAX: usize = 16;

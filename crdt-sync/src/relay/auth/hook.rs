@@ -19,9 +19,9 @@ use ureq::Agent;
 
 use super::access::{Access, Name, Pass, is_in_milliseconds, moment};
 use super::agent::agent_for;
+use crate::primitives::ScopeId;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{RelayConfigError, RelayHook};
-use crate::types::ScopeId;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// Questions at a time: each holds a thread.

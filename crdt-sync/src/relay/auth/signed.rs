@@ -14,8 +14,8 @@ use serde_json::{Map, Value as Json};
 
 use super::access::{Access, Name, Pass, is_in_milliseconds, moment};
 use super::keys::{self, Key};
+use crate::primitives::ScopeId;
 use crate::relay::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
-use crate::types::ScopeId;
 
 /// Clocks of servers differ by this much.
 const LEEWAY: Duration = Duration::from_secs(30);

@@ -38,7 +38,7 @@ impl CloseReason {
     pub(crate) const SHUTDOWN: Self = Self::new(1001, "shutdown", "the relay is shutting down");
     pub(crate) const NOT_OURS: Self = Self::new(1002, "not_ours", "the first frame must open a document");
     /// Not 4001, which such a client would report as a wrong token.
-    pub(crate) const OUTDATED: Self = Self::new(1002, "outdated", crate::types::OUTDATED);
+    pub(crate) const OUTDATED: Self = Self::new(1002, "outdated", crate::primitives::OUTDATED);
     const NEWER_TYPE: Self =
         Self::new(1002, "newer_type", "the document has a type of a newer version: update this program");
     pub(crate) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");

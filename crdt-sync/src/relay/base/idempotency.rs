@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crdt_core::clocks::Dot;
 
-use crate::storage::{Batch, Loaded};
+use crate::persistence::{Batch, Loaded};
 
 /// A new key displaces those beyond these limits.
 const KEPT_SECONDS: u64 = 24 * 3_600;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::backends::log::Done;
 use crate::drive::core::watch::Watch;
-use crate::stores::log::Done;
 
 #[derive(Clone, Default)]
 pub(crate) struct Lag(Arc<Watch<Times>>);

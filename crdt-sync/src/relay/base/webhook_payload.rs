@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::types::{ScopeId, Token};
+use crate::primitives::{ScopeId, Token};
 
 pub(crate) struct WebhookPayload {
     kind: &'static str,

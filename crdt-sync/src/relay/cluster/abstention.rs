@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
+use crate::primitives::Steady;
 use crate::relay::base::warnings::{Topic, Warnings};
 use crate::replica::Mandate;
-use crate::types::Steady;
 
 /// Explains why this relay's store does not vote on a document, and which setting changes that. `mandate` says on which
 /// documents the store may vote alone; it is `None` if it never does.

@@ -22,10 +22,10 @@ use super::progress::{State, number};
 use crate::drive::core::watch::Watch;
 use crate::drive::net::GREETING_WITHIN;
 use crate::drive::net::websocket::Link;
+use crate::primitives::{ScopeId, StorageError};
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::base::close_reason::CloseReason;
-use crate::relay::storage::repository::Repository;
-use crate::types::{ScopeId, StorageError};
+use crate::relay::database::repository::Repository;
 
 /// Together they keep a page below the size of a message.
 const PAGE_MAX: usize = 64;

@@ -15,9 +15,9 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Cluster;
 use super::peers::FOR_CLIENTS;
 use super::progress::{Contact, LOOK_EVERY, Peer, ReplicationTask, State};
+use crate::primitives::ScopeId;
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::open::Who;
-use crate::types::ScopeId;
 
 const AT_ONCE: usize = 8;
 /// The time for a document, and the pause after a failure. Both double with each failure, so often.

@@ -21,10 +21,10 @@ use crate::drive::core::watch::Watch;
 #[cfg(feature = "engine-nats")]
 use crate::drive::engine::{Nats, Ride, Riding, Status, start};
 use crate::drive::net::buffers::Buffers;
+use crate::primitives::ScopeId;
 use crate::relay::config::{RelayConfigError, RelayEngine};
 use crate::relay::documents::charge::Charge;
 use crate::relay::documents::{Outbox, RelayNode};
-use crate::types::ScopeId;
 
 /// The least that a request must know of a document's log, if the end of the log is out of reach.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -23,8 +23,8 @@ use super::membership::Membership;
 use super::peers::FOR_CATALOG;
 use super::progress::{Contact, State, number};
 use crate::drive::net::tcp::Service;
-use crate::relay::storage::repository::Repository;
-use crate::types::{Limits, ScopeId, StorageError};
+use crate::primitives::{Limits, ScopeId, StorageError};
+use crate::relay::database::repository::Repository;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// A peer that has refused the catalog logs each attempt. It connects by itself when it has changed.

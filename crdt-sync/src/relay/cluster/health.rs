@@ -6,7 +6,7 @@ use metrics::gauge;
 
 use super::Cluster;
 use super::progress::{Contact, State, number};
-use crate::types::Voters;
+use crate::primitives::Voters;
 
 /// How a relay stands with its peers. It displays as one line for each fact.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -11,11 +11,11 @@ use crdt_core::ReplicaId;
 use serde::{Deserialize, Serialize};
 
 use crate::platform::time::now_ms;
+use crate::primitives::StorageFault;
 use crate::relay::config::{RelayConfig, RelayConfigError};
-use crate::relay::storage::Stored;
-use crate::relay::storage::catalog::{Catalog, set_membership, while_stopped};
-use crate::relay::storage::identity::{ID, write_file};
-use crate::types::StorageFault;
+use crate::relay::database::Stored;
+use crate::relay::database::catalog::{Catalog, set_membership, while_stopped};
+use crate::relay::database::identity::{ID, write_file};
 
 /// The file with [`Membership::seated`]. It lies beside the id, so it outlasts a rebuild of the store, too.
 const SEAT: &str = "relay.seat";

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use super::Cluster;
 use super::owner::read_json;
 use crate::drive::net::websocket::Link;
-use crate::relay::storage::Member;
-use crate::types::Limits;
+use crate::primitives::Limits;
+use crate::relay::database::Member;
 
 /// What the status page shows of a relay.
 pub(crate) const STATUS: &str = "status";

@@ -23,11 +23,11 @@ use crate::drive::net::buffers::{Buffered, Buffers};
 use crate::drive::net::trust::Authorities;
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{Link, Route, SharedSocket};
+use crate::primitives::{Limits, ScopeId};
 use crate::relay::base::budget::Shortage;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::Tokens;
-use crate::relay::storage::{Member, Owner, Tenure, store_refusal};
-use crate::types::{Limits, ScopeId};
+use crate::relay::database::{Member, Owner, Tenure, store_refusal};
 
 /// The purposes of such channels.
 pub(crate) const CLIENT: &str = "client";

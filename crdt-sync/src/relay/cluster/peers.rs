@@ -20,10 +20,10 @@ use crate::drive::net::tcp::Service;
 use crate::drive::net::trust::{self, Authorities};
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
+use crate::primitives::{Limits, ScopeId};
 use crate::relay::config::{RelayConfigError, RelayPeer};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::rooms::Rooms;
-use crate::types::{Limits, ScopeId};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.

@@ -13,8 +13,8 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use super::catalog::{Newest, Status};
 use super::membership::Membership;
 use crate::drive::core::watch::Watch;
-use crate::relay::storage::repository::Repository;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
+use crate::relay::database::repository::Repository;
 
 /// How long a document waits for peers of which nothing is known yet.
 const GRACE: Duration = Duration::from_secs(1);

@@ -21,9 +21,9 @@ use tokio::time::{sleep, timeout};
 use super::Cluster;
 use super::others::STATUS;
 use crate::drive::core::watch::Watch;
+use crate::primitives::StorageError;
 use crate::relay::base::warnings::Topic;
-use crate::relay::storage::{Member, Reports};
-use crate::types::StorageError;
+use crate::relay::database::{Member, Reports};
 
 const LOOK_EVERY_MAX: Duration = Duration::from_secs(1);
 const PROBE_WITHIN: Duration = Duration::from_secs(3);

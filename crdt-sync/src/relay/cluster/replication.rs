@@ -8,12 +8,12 @@ use super::engine::Engine;
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::voters::Electorate;
 use crate::drive::net::tcp::Service;
+use crate::primitives::{NodeError, ScopeId};
+use crate::relay::database::repository::Repository;
+use crate::relay::database::wait;
 use crate::relay::documents::charge::Charge;
 use crate::relay::documents::open::Who;
 use crate::relay::documents::{Outbox, RelayNode, Replication, Start};
-use crate::relay::storage::repository::Repository;
-use crate::relay::storage::wait;
-use crate::types::{NodeError, ScopeId};
 
 pub(super) struct Replicator {
     pub(super) repository: Arc<Repository>,

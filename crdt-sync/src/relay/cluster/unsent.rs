@@ -11,8 +11,8 @@ use futures_util::{StreamExt as _, stream};
 use tokio::time::{sleep, timeout};
 
 use super::Cluster;
+use crate::primitives::ScopeId;
 use crate::relay::documents::open::Who;
-use crate::types::ScopeId;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 const AT_ONCE: usize = 8;

@@ -18,12 +18,12 @@ use super::progress::WayToVote;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::random::fresh_id;
+use crate::primitives::{Config, NodeError, ScopeId, Steady, Voters};
 use crate::relay::base::warnings::Warnings;
 use crate::relay::config::{ONE_VOTER, RelayConfig, RelayConfigError};
+use crate::relay::database::identity::{ID, former_stores, write_file};
 use crate::relay::documents::RelayNode;
-use crate::relay::storage::identity::{ID, former_stores, write_file};
 use crate::replica::{Alone, Mandate};
-use crate::types::{Config, NodeError, ScopeId, Steady, Voters};
 
 /// The voters of each document.
 pub(crate) struct Electorate {

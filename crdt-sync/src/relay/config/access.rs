@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::cluster::deserialize_voters;
 use super::{RelayConfig, Tokens};
-use crate::types::Voters;
+use crate::primitives::Voters;
 
 /// Who may access a document, beside those whom signed tokens or the hook admit. By default, nobody may.
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::Error as _;
 
 use super::{RelayConfig, Tokens};
-use crate::types::{ScopeId, Voters};
+use crate::primitives::{ScopeId, Voters};
 
 /// The error for a list of voters that names only one relay.
 pub(crate) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `voters`, or name two voters or more";

@@ -16,6 +16,7 @@ use super::throttle::Backlog;
 use super::{Connection, Connections};
 use crate::drive::net::websocket::Link;
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
+use crate::primitives::ScopeId;
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::auth::settings::Settings;
@@ -23,7 +24,6 @@ use crate::relay::base::budget::{Budget, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::cluster::owner::{ToOwner, read_json, send_json};
 use crate::relay::documents::open::Who;
-use crate::types::ScopeId;
 
 /// Who a forwarded client is, and what it may do.
 #[derive(Serialize, Deserialize)]

@@ -10,13 +10,13 @@ use tokio_tungstenite::tungstenite::http::{StatusCode, header};
 use crate::drive::net::websocket::mux::{self, Label};
 use crate::drive::net::websocket::origin::as_sent;
 use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
+use crate::primitives::ScopeId;
 use crate::relay::auth::proxies::{forwarded_for, is_local};
 use crate::relay::base::metrics::count_refused;
 use crate::relay::cluster::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use crate::relay::cluster::{SEATS, Seats, owner};
 use crate::relay::config::RelayConfig;
 use crate::relay::documents::open::Who;
-use crate::types::ScopeId;
 
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
 const SLASHES_MAX: usize = 16;

@@ -20,14 +20,14 @@ use super::versions::history::BYTES_PER_STORED_BYTE;
 use super::versions::{State, own_limits};
 use crate::drive::core::watch::Watch;
 use crate::model::{StateOps, data_type};
+use crate::persistence::{Stage, rows};
+use crate::primitives::{ScopeId, StorageError};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::{Budget, Holding, Reservation, Shortage, WAIT_MAX};
 use crate::relay::base::close_reason::CloseReason;
-use crate::relay::storage::Stored;
-use crate::relay::storage::entry::Entry;
-use crate::relay::storage::repository::Repository;
-use crate::storage::{Stage, rows};
-use crate::types::{ScopeId, StorageError};
+use crate::relay::database::Stored;
+use crate::relay::database::entry::Entry;
+use crate::relay::database::repository::Repository;
 
 /// A load holds the stored bytes twice beside the state.
 const LOAD_COPIES: usize = 2;

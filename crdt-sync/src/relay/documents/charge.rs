@@ -14,9 +14,9 @@ use std::sync::{Arc, OnceLock};
 use super::admission::Admission;
 use crate::drive::core::watch::Watch;
 use crate::model::footprint::VALUE_BYTES;
+use crate::primitives::ScopeId;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::repair::Amount;
-use crate::types::ScopeId;
 
 /// The end of an upload holds its weight as entries, as rows, and on its way to the store.
 const UPLOAD_COPIES: usize = 3;

@@ -5,12 +5,12 @@ use std::sync::atomic::Ordering;
 
 use super::Documents;
 use super::versions::{State, own_limits};
+use crate::primitives::{ScopeId, StorageError};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::webhook_payload::WebhookPayload;
-use crate::relay::storage::Tenure;
-use crate::relay::storage::document::DocumentStorage;
-use crate::relay::storage::repository::Repository;
-use crate::types::{ScopeId, StorageError};
+use crate::relay::database::Tenure;
+use crate::relay::database::document::DocumentStorage;
+use crate::relay::database::repository::Repository;
 
 /// Says whether a document with this stored state may be deleted.
 pub(crate) type Guard = Box<dyn FnOnce(&State) -> bool + Send>;

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use crate::drive::core::watch::Watch;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 #[derive(Clone, Default)]
 pub(crate) struct Dirty(Arc<Watch<HashSet<ScopeId>>>);

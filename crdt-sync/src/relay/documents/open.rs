@@ -39,11 +39,11 @@ use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::any::AnyNode;
 use crate::model::data_type;
+use crate::primitives::{Config, NodeError, ScopeId, StorageFault};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::close_reason::CloseReason;
-use crate::relay::storage::repository::Repository;
-use crate::relay::storage::store_failed;
-use crate::types::{Config, NodeError, ScopeId, StorageFault};
+use crate::relay::database::repository::Repository;
+use crate::relay::database::store_failed;
 
 /// Opens the store of a document and starts its node. It gives `None` if the document is deleted, or the store has no
 /// room for a new one.

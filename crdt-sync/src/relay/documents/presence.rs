@@ -29,8 +29,8 @@ use self::runs::{RETENTION, Run, Runs};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::{Addressed, Observer};
 use crate::drive::node::presence::note::{self, BYTES_MAX, Note};
+use crate::primitives::{PeerId, Steady};
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
-use crate::types::{PeerId, Steady};
 
 /// The [cost](note::cost) that one link may cause in the long run: a pointer that moves is some hundred bytes, twenty times a second.
 const BYTES_PER_SECOND: u64 = 16 << 10;

@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use crdt_core::ReplicaId;
 
 use super::dirty::{Dirty, Marker};
+use crate::primitives::ScopeId;
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::close_reason::CloseReason;
-use crate::relay::storage::claims::{Claims, User};
-use crate::relay::storage::repository::Repository;
-use crate::relay::storage::{Backend as _, Catalog as _, Tenure, store_refusal};
+use crate::relay::database::claims::{Claims, User};
+use crate::relay::database::repository::Repository;
+use crate::relay::database::{Backend as _, Catalog as _, Tenure, store_refusal};
 use crate::replica::Owners;
-use crate::types::ScopeId;
 
 /// Readers leave one of so many places to writers.
 const FOR_WRITERS: usize = 4;

@@ -19,7 +19,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::model::footprint::Footprint;
-use crate::types::{Event, NodeError, Steady};
+use crate::primitives::{Event, NodeError, Steady};
 
 /// About what a node without data takes.
 pub(super) const EMPTY_BYTES: usize = 32 << 10;

@@ -18,11 +18,11 @@ use crdt_core::{Causal, Document};
 use super::admission::Admission;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
+use crate::primitives::{NodeError, ScopeId, StorageError, StorageFault};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::Budget;
 use crate::relay::config::RelayVersions;
-use crate::relay::storage::{Backend, Stored, damaged_versions};
-use crate::types::{NodeError, ScopeId, StorageError, StorageFault};
+use crate::relay::database::{Backend, Stored, damaged_versions};
 
 pub(crate) type State = Causal<Document>;
 pub(crate) type Saved = Archive<Document>;

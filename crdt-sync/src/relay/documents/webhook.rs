@@ -26,13 +26,13 @@ use ureq::http::StatusCode;
 
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
+use crate::primitives::{ScopeId, StorageError};
 use crate::relay::auth::agent::agent_for;
 use crate::relay::base::warnings::{Topic, Warnings};
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfigError, RelayWebhook};
-use crate::relay::storage::repository::Repository;
-use crate::relay::storage::wait;
-use crate::types::{ScopeId, StorageError};
+use crate::relay::database::repository::Repository;
+use crate::relay::database::wait;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 /// Each holds a thread.

@@ -13,12 +13,12 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::Api;
 use super::reply::Reply;
+use crate::backends::permissions::{create_folder, create_new_folder};
+use crate::primitives::{StorageError, StorageFault};
 use crate::relay::base::budget::{Budget, Reservation, WAIT_MAX};
 use crate::relay::config::RelayConfig;
-use crate::relay::storage::BackedUp;
-use crate::relay::storage::repository::Repository;
-use crate::stores::permissions::{create_folder, create_new_folder};
-use crate::types::{StorageError, StorageFault};
+use crate::relay::database::BackedUp;
+use crate::relay::database::repository::Repository;
 
 /// In the data folder.
 const FOLDER: &str = "backup.partial";

@@ -10,6 +10,7 @@ use tokio::time::sleep;
 
 use super::Api;
 use super::reply::Reply;
+use crate::primitives::ScopeId;
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::auth::clients::{ConnectionPermit, Share, Who};
 use crate::relay::auth::hook::Question;
@@ -17,7 +18,6 @@ use crate::relay::auth::proxies;
 use crate::relay::auth::settings::Settings;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::RelayApi;
-use crate::types::ScopeId;
 
 pub(super) struct Caller<'r> {
     relay: &'r Api,

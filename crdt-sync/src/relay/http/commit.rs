@@ -21,9 +21,9 @@ use crate::drive::core::random::fresh_id;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::commit::CommitError;
 use crate::drive::node::session::Session;
+use crate::primitives::{Level, NodeError};
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys, UNUSED};
 use crate::relay::documents::existence::exists;
-use crate::types::{Level, NodeError};
 
 /// The least time that a store which votes alone has to create a document. It waits only for its own disk, as for a plain patch.
 /// Giving up after its claim would leave a document without edits in the list, and a webhook about that.

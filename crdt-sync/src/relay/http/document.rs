@@ -29,6 +29,7 @@ use crate::drive::core::random::fresh_id;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::reading::ReadError;
 use crate::drive::node::session::{Session, WriteError};
+use crate::primitives::{Ack, Level, NodeError, OverQuota, ScopeId, Token};
 use crate::relay::base::budget::{Reservation, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
@@ -37,7 +38,6 @@ use crate::relay::cluster::owner::{self, Location};
 use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
-use crate::types::{Ack, Level, NodeError, OverQuota, ScopeId, Token};
 
 /// Applying a patch copies its strings so often at most.
 const BYTES_PER_BODY_BYTE: usize = 32;

@@ -9,9 +9,9 @@ use super::caller::Caller;
 use super::query::Query;
 use super::reply::Reply;
 use super::request::NAME_BYTES_MAX;
+use crate::primitives::ScopeId;
 use crate::relay::base::webhook_payload::timestamp;
-use crate::relay::storage::Listed;
-use crate::types::ScopeId;
+use crate::relay::database::Listed;
 
 /// In a cursor, this stands for a name that may not fit a URL. Only a WebSocket can bring one.
 const TOO_LONG: &[u8] = &[0xff];

@@ -16,10 +16,10 @@ use super::reply::Reply;
 use super::request::hash;
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
+use crate::primitives::{NodeError, ScopeId};
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::existence::exists;
-use crate::types::{NodeError, ScopeId};
 
 /// The hashes of an `Idempotency-Key`, and of what its request asks for.
 #[derive(Clone, Copy, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use super::reply::Reply;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 pub(super) struct Query(BTreeMap<String, String>);
 

@@ -10,9 +10,9 @@ use hyper::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::primitives::{EditError, LevelError, NodeError, OverQuota, StorageError};
 use crate::relay::base::budget::{Budget, Reservation, Shortage, guarded};
 use crate::relay::base::close_reason::CloseReason;
-use crate::types::{EditError, LevelError, NodeError, OverQuota, StorageError};
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Reply {

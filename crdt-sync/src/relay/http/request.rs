@@ -17,10 +17,10 @@ use super::reply::Reply;
 use super::routes::Call;
 use super::versions::request::Wish;
 use super::{body, document, patch};
+use crate::primitives::ScopeId;
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::budget::Reservation;
 use crate::relay::base::idempotency::Hash;
-use crate::types::ScopeId;
 
 pub(super) const NAME_BYTES_MAX: usize = 1_024;
 

@@ -16,13 +16,13 @@ use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::websocket::Link;
 use crate::drive::net::websocket::mux::Label;
+use crate::primitives::ScopeId;
 use crate::relay::auth::clients::Selection;
 use crate::relay::base::lag::Lag;
 use crate::relay::base::webhook_payload::timestamp;
 use crate::relay::cluster::others::{REFRESH, STATUS};
 use crate::relay::cluster::owner::send_json;
-use crate::relay::storage::repository::Repository;
-use crate::types::ScopeId;
+use crate::relay::database::repository::Repository;
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 const SAMPLES_MAX: usize = 600;

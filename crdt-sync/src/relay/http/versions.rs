@@ -30,13 +30,13 @@ use super::document::{LOG_WITHIN, Outcome, Write, in_session, not_found, unread}
 use super::once::{Once, RequestKey};
 use super::reply::Reply;
 use super::{Api, read, schema};
+use crate::primitives::{Level, ScopeId, StorageFault, Token};
 use crate::relay::base::budget::Shortage;
 use crate::relay::cluster::engine::LogNeed;
 use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::Guest;
 use crate::relay::documents::versions::history::{BYTES_PER_STORED_BYTE, VersionStore};
 use crate::relay::documents::versions::{Saved, State, Trouble, own_limits};
-use crate::types::{Level, ScopeId, StorageFault, Token};
 
 /// Each entry is copied with its whole path, so a small document with long keys could take gigabytes.
 const WEIGHT_MAX: usize = 256 << 20;

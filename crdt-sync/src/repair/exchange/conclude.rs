@@ -19,7 +19,7 @@ use super::super::snapshot::{is_frontier, received_of};
 use super::super::{Context, PeerSnapshot, RepairAction, Snapshot, View};
 use super::{Exchange, Phase, Step, tier_of};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::types::{Plan, RepairTier};
+use crate::primitives::{Plan, RepairTier};
 use crate::wire::{CancelReason, Finish, Message};
 
 impl<S: Model> Exchange<S> {
@@ -303,7 +303,7 @@ impl<S: Model> Exchange<S> {
 /// summary go unnamed.
 fn retired_to_name<S: Model>(retired_since: DotSet, snapshot: &Snapshot, view: &View<'_, S>) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::types::Fault::RetiredSinceUnnamed) {
+    if view.config.faults.has(crate::primitives::Fault::RetiredSinceUnnamed) {
         return retired_since.intersection(&snapshot.seen);
     }
     let _ = (snapshot, view);

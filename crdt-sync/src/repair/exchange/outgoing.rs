@@ -17,8 +17,8 @@ use super::super::send::{Sender, SentSketch, Stop};
 use super::super::{Context, PeerSnapshot, RepairAction};
 use super::{Exchange, Phase};
 use crate::model::{Model, StateOps as _};
+use crate::primitives::Plan;
 use crate::sketch::Alphabet;
-use crate::types::Plan;
 use crate::wire::{Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.

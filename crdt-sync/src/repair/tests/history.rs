@@ -10,7 +10,7 @@ use crdt_test_cases::few_or_full;
 
 use super::node::{Item, World};
 use super::random::Random;
-use crate::types::{Config, Fault, Mode, Plan, RepairTier};
+use crate::primitives::{Config, Fault, Mode, Plan, RepairTier};
 use crate::wire::Message;
 
 crdt_core::fields! {

@@ -14,7 +14,7 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::node::{Item, World};
-use crate::types::{Fault, Mode, Plan};
+use crate::primitives::{Fault, Mode, Plan};
 use crate::wire::Message;
 
 type Small = World<OrSet<u64>>;

@@ -8,9 +8,9 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::dot_store::DotStore;
 use crdt_core::{Causal, Delta, Merge, ReplicaId, Writer};
 
+use crate::primitives::{Config, Mode, Now, PeerId, RepairTier, ScopeId};
 use crate::repair::{LogIndex, RepairAction, Repairs, View, join_frontiers};
 use crate::sketch::{LiveSketch, SketchKey};
-use crate::types::{Config, Mode, Now, PeerId, RepairTier, ScopeId};
 use crate::wire::Message;
 
 /// What one flush made.
@@ -247,7 +247,7 @@ impl<S: DotStore> World<S> {
     }
 
     fn has_faults(&self) -> bool {
-        self.nodes.iter().any(|node| node.config.faults != crate::types::Faults::default())
+        self.nodes.iter().any(|node| node.config.faults != crate::primitives::Faults::default())
     }
 
     fn post(&mut self, at: usize, peer: PeerId, item: Item<S>) {

@@ -9,8 +9,8 @@ use crdt_test_cases::few_or_full;
 use super::history::{Edited, Nested};
 use super::node::{Item, World};
 use super::random::Random;
+use crate::primitives::{Config, Mode, Plan, RepairTier};
 use crate::repair::Repairs;
-use crate::types::{Config, Mode, Plan, RepairTier};
 use crate::wire::Message;
 
 #[test]
@@ -181,7 +181,7 @@ fn two_repairs_with_the_same_name_do_not_wait_for_each_other() {
 #[test]
 fn a_turn_that_was_not_used_at_once_gives_no_second_slot() {
     let mut world = World::<OrSet<u64>>::new(3, |config| config.limits.repairs_max = 1);
-    world.nodes[0].repairs.turn = Some(crate::types::PeerId(1));
+    world.nodes[0].repairs.turn = Some(crate::primitives::PeerId(1));
     world.edit(2, |set| _ = set.insert(2_u64));
     world.open(2, 0);
     world.deliver(2, 0);

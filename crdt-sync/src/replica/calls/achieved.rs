@@ -16,9 +16,9 @@ use crdt_core::clocks::DotSet;
 use crdt_core::internal::small::Nested as _;
 
 use super::{Aim, Calls, Waiting};
+use crate::primitives::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 use crate::replica::roster::Known;
 use crate::replica::view::View;
-use crate::types::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
 /// The evidence that a majority of the voters has all data that is here.
 #[derive(Clone, Copy, PartialEq)]

@@ -14,8 +14,8 @@ use crdt_core::internal::small::Nested as _;
 
 use super::answer::WITHIN_MS_MAX;
 use super::{Aim, Calls, Context, Waiting};
+use crate::primitives::{Call, Now, Steady};
 use crate::replica::view::View;
-use crate::types::{Call, Now, Steady};
 
 /// Steady clocks run at slightly different rates: of ten thousand seconds one is added.
 const DRIFT: u32 = 10_000;

@@ -8,8 +8,8 @@ use core::time::Duration;
 use crdt_core::clocks::DotSet;
 
 use super::{Action, Aim, Calls, Context};
+use crate::primitives::{Ack, Now, PeerId, Steady};
 use crate::replica::view::View;
-use crate::types::{Ack, Now, PeerId, Steady};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A question of a peer waits no longer than this.

@@ -20,9 +20,9 @@ use crdt_core::clocks::{Dot, DotSet};
 use super::age::{Age, is_bounded};
 use super::answer::WITHIN_MS_MAX;
 use super::{Action, Aim, Calls, Context, Waiting};
+use crate::primitives::{Ack, Call, LinkKind, Now, Open, PeerId};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
-use crate::types::{Ack, Call, LinkKind, Now, Open, PeerId};
 use crate::wire::{Answer, Ask, Verdict};
 
 impl Calls {

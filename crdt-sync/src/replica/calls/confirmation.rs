@@ -13,7 +13,7 @@ use crdt_core::clocks::DotSet;
 
 use super::achieved::Evidence;
 use super::{Aim, Calls, Context};
-use crate::types::{Ack, Call, Now, Outcome, Steady};
+use crate::primitives::{Ack, Call, Now, Outcome, Steady};
 
 /// The state of the questions by which a majority of the voters confirms the newest dots.
 #[derive(Default)]

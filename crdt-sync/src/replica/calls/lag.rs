@@ -20,11 +20,11 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use super::{Action, Aim, Calls, Context};
+use crate::primitives::few::Few;
+use crate::primitives::{Call, LinkKind, Now, PeerId, Steady};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::Standing;
 use crate::replica::view::View;
-use crate::types::few::Few;
-use crate::types::{Call, LinkKind, Now, PeerId, Steady};
 use crate::wire::Ask;
 
 /// The shortest interval between two probes of a busy link.
@@ -174,7 +174,7 @@ fn is_source(peer: &Peer) -> bool {
 
 /// Returns whether a probe works on this link: it keeps frames in order, and the peer's release knows questions.
 fn answers_probes(peer: &Peer) -> bool {
-    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::types::Open::ASKS != 0);
+    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::primitives::Open::ASKS != 0);
     peer.kind == LinkKind::Stream && knows_asks
 }
 

@@ -20,8 +20,8 @@ use crdt_core::clocks::DotSet;
 
 use super::answer::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
 use super::{Action, Aim, Calls, Context};
+use crate::primitives::{Call, Now, Outcome, PeerId, Voters};
 use crate::replica::view::View;
-use crate::types::{Call, Now, Outcome, PeerId, Voters};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A voter that has answered through a home counts as reached for this long.

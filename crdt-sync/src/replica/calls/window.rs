@@ -11,8 +11,8 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::internal::small::Sort as _;
 
 use super::{Calls, Context};
+use crate::primitives::{Ack, Call, EditError, Now, Outcome};
 use crate::replica::view::View;
-use crate::types::{Ack, Call, EditError, Now, Outcome};
 
 /// A question that most voters have not answered in this time makes way for a new one.
 const ASKED_FOR: Duration = Duration::from_mins(1);

@@ -9,9 +9,9 @@ use std::collections::VecDeque;
 use crdt_core::clocks::DotSet;
 
 use crate::model::Model;
-use crate::storage::Fetch;
-use crate::types::few::Few;
-use crate::types::{Config, PeerId};
+use crate::persistence::Fetch;
+use crate::primitives::few::Few;
+use crate::primitives::{Config, PeerId};
 use crate::wire::Message;
 
 pub(crate) struct Fetches<S: Model> {

@@ -11,8 +11,8 @@ use core::time::Duration;
 
 use crdt_core::clocks::DotSet;
 
+use crate::primitives::{Now, PeerId, Steady};
 use crate::replica::view::View;
-use crate::types::{Now, PeerId, Steady};
 
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;

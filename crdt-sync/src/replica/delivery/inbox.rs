@@ -10,8 +10,8 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::internal::small::{BTreeMap, BTreeSet};
 
 use crate::model::Model;
-use crate::types::few::Few;
-use crate::types::{Limits, Mode, Own};
+use crate::primitives::few::Few;
+use crate::primitives::{Limits, Mode, Own};
 use crate::wire::Record;
 
 /// Holds records until their causes are here. What waits is neither announced nor acknowledged, so dropping it is safe:

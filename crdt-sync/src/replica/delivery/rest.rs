@@ -2,9 +2,9 @@
 
 use core::time::Duration;
 
+use crate::primitives::{LinkKind, Now, RepairTier, Steady};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::types::{LinkKind, Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier};
 
 /// Resting links are still compared this often, which finds damage.

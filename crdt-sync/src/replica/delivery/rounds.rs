@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use super::rest::Rest;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Config, Now, PeerId, Steady, Ticket};
 use crate::replica::roster::MANY_WRITERS;
 use crate::replica::view::View;
-use crate::types::schedule::Draw;
-use crate::types::{Config, Now, PeerId, Steady, Ticket};
 use crate::wire::{RepairId, Stats};
 
 /// For so many rounds of [`known_every`](crate::Timing::known_every), everything must have been stable before the places of

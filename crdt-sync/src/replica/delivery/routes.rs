@@ -9,10 +9,10 @@
 
 use crdt_core::ReplicaId;
 
+use crate::primitives::few::Few;
+use crate::primitives::{LinkKind, PeerId};
 use crate::replica::links::peer::ROUTES_MAX;
 use crate::replica::view::View;
-use crate::types::few::Few;
-use crate::types::{LinkKind, PeerId};
 
 #[derive(Default)]
 pub(crate) struct Routes {

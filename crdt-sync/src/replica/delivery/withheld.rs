@@ -6,9 +6,9 @@ use std::collections::VecDeque;
 
 use crdt_core::clocks::{Dot, DotSet};
 
+use crate::primitives::few::Few;
+use crate::primitives::{Event, Now, PeerId, Steady};
 use crate::replica::view::View;
-use crate::types::few::Few;
-use crate::types::{Event, Now, PeerId, Steady};
 
 /// Servers have had this long to bring a dot before the application hears that a client waits for it.
 const REPORT_AFTER: Duration = Duration::from_secs(5);

@@ -14,11 +14,11 @@
 use crdt_core::ReplicaId;
 
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{Now, PeerId, is_group};
 use crate::replica::Replica;
 use crate::replica::view::{Told, View};
 #[cfg(feature = "relay")]
 use crate::replica::voting::{Alone, Mandate};
-use crate::types::{Now, PeerId, is_group};
 use crate::wire::{Announcement, Message};
 
 impl<S: Model> Replica<S> {

@@ -14,12 +14,12 @@
 use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{Model, StateOps as _};
-use crate::replica::Replica;
-use crate::replica::calls::Calls;
-use crate::types::{
+use crate::primitives::{
     Achieved, Ack, Call, DECIDES, EditError, FrameError, Guarantees, Level, LevelError, Mode, Now, PeerId, Steady,
     Ticket, Token, TokenError,
 };
+use crate::replica::Replica;
+use crate::replica::calls::Calls;
 use crate::wire::{Answer, Ask, Message, Payload, Verdict};
 
 impl<S: Model> Replica<S> {

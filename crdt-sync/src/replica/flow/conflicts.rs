@@ -15,9 +15,9 @@ use crdt_core::conflicts::{Conflict, ConflictWatch, Sender};
 use crdt_core::plain::Shape;
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::primitives::{Event, LinkKind, Mode, Now, PeerId, Steady};
 use crate::replica::Replica;
 use crate::replica::conflicts::Conflicts;
-use crate::types::{Event, LinkKind, Mode, Now, PeerId, Steady};
 use crate::wire::Record;
 
 /// The source of a delta, which tells what its sender had seen.

@@ -15,9 +15,9 @@
 use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
-use crate::types::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 #[cfg(feature = "drive")]
 use crate::wire::frame::GOSSIP;
 use crate::wire::frame::PUSH;

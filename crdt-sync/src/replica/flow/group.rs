@@ -18,11 +18,11 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{FrameError, Mode, Now, Own, PeerId, Role};
 use crate::replica::delivery::Outgoing;
 use crate::replica::group::{Action, Context, Group, Introduction};
 use crate::replica::links::peer::{Lane, Peer};
 use crate::replica::{Replica, Standing};
-use crate::types::{FrameError, Mode, Now, Own, PeerId, Role};
 use crate::wire::group::Body;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{Ask, GroupMessage, Message, Record};

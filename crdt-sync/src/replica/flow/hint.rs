@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{FrameError, Now, PeerId};
 use crate::replica::Replica;
-use crate::types::{FrameError, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
@@ -69,7 +69,7 @@ impl<S: Model> Replica<S> {
         if waits {
             self.commit(now);
         }
-        self.peer_up(link, crate::types::LinkKind::Hint, now);
+        self.peer_up(link, crate::primitives::LinkKind::Hint, now);
 
         // Unsent own edits are held back from a link for as long as this count is above zero.
         self.rescue.set_tries_left(link, waits.into());

@@ -19,13 +19,13 @@ use crdt_core::{ReplicaId, Writer};
 
 use super::receive::News;
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
+use crate::primitives::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::repair::parcel::ask;
 use crate::replica::Replica;
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::guard::{Question, Unsent};
 use crate::replica::rescue::id_conflict::{Finding, Shown};
 use crate::replica::rescue::peek::Sight;
-use crate::types::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 
 impl<S: Model> Replica<S> {
@@ -91,7 +91,7 @@ impl<S: Model> Replica<S> {
     pub(super) fn reissue_on_conflict_with_hint(
         &mut self,
         records: &[Arc<Record<S>>],
-        postmark: Option<crate::types::Opening>,
+        postmark: Option<crate::primitives::Opening>,
         now: Now,
     ) {
         // For each own id with edits that can still be reissued, find the greatest dot that the records name. The

@@ -15,10 +15,10 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::{ReplicaId, Writer};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::primitives::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::types::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
 use crate::wire::{Message, Payload, Record};
 
 impl<S: Model> Replica<S> {
@@ -378,8 +378,8 @@ impl<S: Model> Replica<S> {
 #[cfg(all(test, feature = "relay"))]
 mod tests {
     use super::*;
-    use crate::storage::{Loaded, MemoryStorage, Storage as _};
-    use crate::types::{Config, ScopeId, Voters};
+    use crate::persistence::{Loaded, MemoryStorage, Storage as _};
+    use crate::primitives::{Config, ScopeId, Voters};
 
     #[test]
     fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {

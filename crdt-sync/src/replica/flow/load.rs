@@ -7,10 +7,10 @@
 //! The *members* are the servers of the group. In a *bounded* group, each sends edits only to a few neighbours.
 
 use crate::model::Model;
+use crate::primitives::{Now, PeerId};
 use crate::replica::Replica;
 use crate::replica::group::loading::Held;
 use crate::replica::links::peer::Peer;
-use crate::types::{Now, PeerId};
 use crate::wire::{Message, Tier};
 
 impl<S: Model> Replica<S> {

@@ -14,6 +14,10 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::{Causal, ReplicaId};
 
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, data_type};
+use crate::persistence::rows::{self, Stored};
+use crate::persistence::{Loaded, Meta};
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Config, Event, Now, OpenError, Role};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
 use crate::replica::delivery::Delivery;
@@ -26,10 +30,6 @@ use crate::replica::rescue::Rescue;
 use crate::replica::rights::Rights;
 use crate::replica::roster::Roster;
 use crate::replica::voting::{Voting, may_vote};
-use crate::storage::rows::{self, Stored};
-use crate::storage::{Loaded, Meta};
-use crate::types::schedule::Draw;
-use crate::types::{Config, Event, Now, OpenError, Role};
 use crate::wire::Stats;
 
 /// The random values with which a replica is opened.

@@ -16,12 +16,12 @@ use crdt_core::clocks::DotSet;
 
 use super::receive::News;
 use crate::model::Model;
+use crate::primitives::{Now, Ticket};
 use crate::repair::parcel::{Asked, Carried, CarriedNews, ask, read, tell};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::id_conflict::Shown;
-use crate::types::{Now, Ticket};
 use crate::wire::parcel::{Kind, Unpacked, pack, unpack};
 use crate::wire::{Message, ParcelError, Record};
 
@@ -151,7 +151,7 @@ impl<S: Model> Replica<S> {
     fn reissue_on_conflict_with_parcel(
         &mut self,
         contents: &Carried<S>,
-        openings: &[crate::types::Opening],
+        openings: &[crate::primitives::Opening],
         now: Now,
     ) -> bool {
         let (records, entries) = match &contents.news {
@@ -172,9 +172,9 @@ impl<S: Model> Replica<S> {
 
     /// Returns the introduction at the head of a parcel. The random number of this run (`instance`) is left out, so
     /// that equal states give equal bytes. So is the offer of transfers, which are paced repairs over a link.
-    fn parcel_greeting(&self) -> crate::types::Open {
+    fn parcel_greeting(&self) -> crate::primitives::Open {
         let open = self.greeting();
-        crate::types::Open { instance: 0, features: open.features & !crate::types::Open::TRANSFERS, ..open }
+        crate::primitives::Open { instance: 0, features: open.features & !crate::primitives::Open::TRANSFERS, ..open }
     }
 
     /// Reads the head of a request or parcel, and validates that its sender has the same protocol, scope, mode and
@@ -198,7 +198,7 @@ impl<S: Model> Replica<S> {
 
     /// Handles the openings in a parcel from the replica `packer`. One of this replica's id may show that the store is
     /// an older copy. Those of other replicas are stored, so that their writers can be told of them later.
-    fn take_parcel_openings(&mut self, packer: ReplicaId, openings: &[crate::types::Opening], now: Now) {
+    fn take_parcel_openings(&mut self, packer: ReplicaId, openings: &[crate::primitives::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
     }

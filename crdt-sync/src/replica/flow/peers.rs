@@ -15,8 +15,8 @@ use crdt_core::clocks::DotSet;
 use crate::model::Model;
 #[cfg(feature = "foca")]
 use crate::model::StateOps as _;
+use crate::primitives::{Ack, Call, Now, Receipt, Steady};
 use crate::replica::{Replica, Standing};
-use crate::types::{Ack, Call, Now, Receipt, Steady};
 
 /// Another replica of the scope, as a node knows it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -113,19 +113,19 @@ impl<S: Model> Replica<S> {
 
     /// Makes this link refuse a replica of which the group knows nothing. Call this before you pass in the first frame.
     #[cfg(feature = "foca")]
-    pub(crate) fn refuse_strangers(&mut self, link: crate::types::PeerId) {
+    pub(crate) fn refuse_strangers(&mut self, link: crate::primitives::PeerId) {
         self.links.refuse_strangers(link);
     }
 
     /// Returns whether such a link was closed before a known replica had introduced itself.
     #[cfg(feature = "foca")]
-    pub(crate) fn has_turned_away(&self, link: crate::types::PeerId) -> bool {
+    pub(crate) fn has_turned_away(&self, link: crate::primitives::PeerId) -> bool {
         self.links.get(link).is_some_and(|peer| peer.must_be_known && peer.closed && peer.open.is_none())
     }
 
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
-    pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {
+    pub(crate) fn probe(&mut self, link: crate::primitives::PeerId, now: Now) {
         // A link that is marked as busy gets a probe, which `process_pending` sends.
         self.calls.note_busy(link);
         self.process_pending(now);

@@ -3,8 +3,8 @@
 use crdt_core::clocks::Dot;
 
 use crate::model::Model;
+use crate::primitives::{Call, Own};
 use crate::replica::Replica;
-use crate::types::{Call, Own};
 
 /// What is held on behalf of others.
 pub(crate) struct Load {

@@ -20,13 +20,13 @@ use crdt_core::{Causal, Delta, Writer};
 
 use super::receive::News;
 use crate::model::{DeltaOps, Edited, Editor, Effect, Model, StateOps as _};
+use crate::primitives::{
+    Call, DECIDES, EditError, Event, FrameError, Mode, Now, Outcome, Own, PeerId, SealError, Steady, Voters, group_of,
+};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
 use crate::strong::{Claim, Electorate};
-use crate::types::{
-    Call, DECIDES, EditError, Event, FrameError, Mode, Now, Outcome, Own, PeerId, SealError, Steady, Voters, group_of,
-};
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 impl<S: Model> Replica<S> {
@@ -43,7 +43,7 @@ impl<S: Model> Replica<S> {
     /// It looks at every writer.
     #[cfg(feature = "drive")]
     pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
-        let is_earlier = |id| id != self.voting.group() && crate::types::is_group(self.config.scope, id);
+        let is_earlier = |id| id != self.voting.group() && crate::primitives::is_group(self.config.scope, id);
         let received = self.journal.received();
 
         // A group's dots may lie in several runs. The end of its last run is the number of dots that it has taken.

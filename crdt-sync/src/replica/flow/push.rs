@@ -19,11 +19,11 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
+use crate::persistence::LogRecord;
+use crate::primitives::{LinkKind, Now, PeerId};
 use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
 use crate::replica::journal::Journal;
-use crate::storage::LogRecord;
-use crate::types::{LinkKind, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {

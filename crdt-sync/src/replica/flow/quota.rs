@@ -15,11 +15,11 @@
 use crdt_core::clocks::DotSet;
 
 use crate::model::{DeltaOps as _, Model};
+use crate::primitives::{Event, Now, Open, OverQuota, PeerId};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Rank;
 use crate::replica::quota::{Excess, Overflow, size_of, upload_bytes_max};
-use crate::types::{Event, Now, Open, OverQuota, PeerId};
 use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, TransferMessage};
 
 /// The stage may take this many times the largest size that the data may reach.

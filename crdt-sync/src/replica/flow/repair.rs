@@ -23,12 +23,12 @@ use crdt_core::internal::Moves;
 use super::conflicts::Arrival;
 use super::receive::News;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::persistence::Stage;
+use crate::primitives::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
 use crate::repair::{RepairAction, Repairs, View};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::id_conflict::Shown;
-use crate::storage::Stage;
-use crate::types::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage, last_dots};
 
 /// The largest summary that is sent before the peer has said what it takes. It names about 600 writers.

@@ -13,8 +13,8 @@ use crdt_core::clocks::DotSet;
 
 use super::receive::News;
 use crate::model::Model;
+use crate::primitives::{Now, SequencerError};
 use crate::replica::Replica;
-use crate::types::{Now, SequencerError};
 use crate::wire::{Entry, ParcelError, Payload, Record};
 
 /// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.

@@ -14,6 +14,10 @@ use crdt_core::clocks::DotSet;
 
 use self::inputs::Input;
 use crate::model::{DataType, Model, StateOps as _};
+use crate::persistence::Loaded;
+use crate::persistence::rows::Stored;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
 use crate::replica::delivery::Delivery;
@@ -28,10 +32,6 @@ use crate::replica::rights::Rights;
 use crate::replica::roster::Roster;
 use crate::replica::voting::Voting;
 use crate::sketch::LiveSketch;
-use crate::storage::Loaded;
-use crate::storage::rows::Stored;
-use crate::types::schedule::Draw;
-use crate::types::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
 use crate::wire::Stats;
 
 /// The digests that a sleeping replica keeps in place of its state.
@@ -85,7 +85,7 @@ pub(crate) struct Sleeping<S: Model> {
 pub(crate) struct Restored<S: Model> {
     state: Box<S::State>,
     stored: Stored,
-    log: Vec<crate::storage::LogEntry>,
+    log: Vec<crate::persistence::LogEntry>,
 }
 
 /// The inputs that a replica has not handled in its sleep. Pass them to [`Replica::resume`] before any other.

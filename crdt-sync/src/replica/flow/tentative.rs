@@ -12,8 +12,8 @@ use crdt_core::{Delta, HybridClock, Merge as _};
 
 use super::edit::EditSize;
 use crate::model::with_editor;
+use crate::primitives::{EditError, Now};
 use crate::replica::Replica;
-use crate::types::{EditError, Now};
 
 /// An edit that has to be [kept](Replica::keep_edit) or [rolled back](Replica::roll_back_edit).
 #[doc(hidden)]

@@ -15,12 +15,12 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{Event, FrameError, Now, PeerId, Steady};
 use crate::replica::Replica;
 use crate::replica::delivery::gaps::want_after;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
 use crate::replica::roster::{Known, MANY_WRITERS, Standing};
-use crate::types::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
 

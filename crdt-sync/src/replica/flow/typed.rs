@@ -9,8 +9,8 @@ use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{Causal, Delta};
 
 use crate::model::with_editor;
+use crate::primitives::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
 use crate::replica::Replica;
-use crate::types::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
 
 /// What the closure of an edit returned, what the edit changed, and its ticket.
 type Changed<R> = (R, Vec<Change>, Ticket);

@@ -8,8 +8,8 @@
 
 use core::time::Duration;
 
-use crate::types::few::Few;
-use crate::types::{PeerId, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::{PeerId, Steady};
 use crate::wire::{Hello, RepairId};
 
 /// A repair loses its turn after this long without progress.

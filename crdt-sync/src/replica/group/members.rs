@@ -13,9 +13,9 @@
 use crdt_core::ReplicaId;
 
 use super::{Action, Context, Group};
+use crate::primitives::PeerId;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::types::PeerId;
 
 /// The members that a peer has not been sent yet.
 #[derive(Default)]

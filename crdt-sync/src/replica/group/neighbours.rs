@@ -18,8 +18,8 @@ use crdt_core::ReplicaId;
 use crdt_core::internal::small::xxh3_64;
 
 use super::{Action, Context, Group};
+use crate::primitives::{PeerId, Steady};
 use crate::replica::links::peer::{Lane, Peer};
-use crate::types::{PeerId, Steady};
 use crate::wire::group::{Body, LinkUse};
 
 const RINGS: u8 = 2;

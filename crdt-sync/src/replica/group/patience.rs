@@ -9,10 +9,10 @@ use core::time::Duration;
 
 use crdt_core::clocks::DotSet;
 
+use crate::primitives::few::Few;
+use crate::primitives::{PeerId, Steady};
 use crate::replica::delivery::routes::Routes;
 use crate::replica::view::View;
-use crate::types::few::Few;
-use crate::types::{PeerId, Steady};
 
 /// After this, a record is asked for even if its link is busy.
 const PATIENCE: Duration = Duration::from_secs(1);

@@ -17,8 +17,8 @@ use crdt_core::clocks::DotSet;
 
 use super::aggregate::Aggregate;
 use super::{Action, Context, Group, plan};
-use crate::types::few::Few;
-use crate::types::{Config, PeerId, Steady, Ticket};
+use crate::primitives::few::Few;
+use crate::primitives::{Config, PeerId, Steady, Ticket};
 use crate::wire::group::{Body, Update};
 
 /// The interval of reports while edits flow. A replica that has news of all its children reports at once.

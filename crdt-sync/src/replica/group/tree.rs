@@ -12,7 +12,7 @@
 use core::time::Duration;
 
 use super::{Action, Context, Group};
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 use crate::wire::group::{Body, Election};
 
 /// An election that came over a bridge waits this long for a path of neighbours. Else a new mesh would keep its root as a hub.

@@ -26,9 +26,9 @@ use crdt_core::clocks::DotSet;
 use crdt_core::{ReplicaId, Writer};
 
 use super::Identity;
+use crate::persistence::FormerId;
+use crate::primitives::{Config, Event, Now, Open, Steady};
 use crate::replica::roster::Roster;
-use crate::storage::FormerId;
-use crate::types::{Config, Event, Now, Open, Steady};
 
 /// How long a replica waits for its other peers, once enough of them have confirmed its former id.
 const OTHERS_WITHIN: Duration = Duration::from_secs(3);
@@ -137,7 +137,7 @@ impl Identity {
     /// lost store may have used some of them, and sent them to a client. Returns `None` if the id is not inherited, or
     /// its counters were skipped before.
     #[cfg(feature = "relay")]
-    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::types::Own> {
+    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::primitives::Own> {
         const SKIPPED: u64 = 1 << 16;
         let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
 
@@ -148,7 +148,7 @@ impl Identity {
             return None;
         }
         former.last = used + SKIPPED;
-        Some(crate::types::Own { replica: former.replica, first: used + 1, last: former.last })
+        Some(crate::primitives::Own { replica: former.replica, first: used + 1, last: former.last })
     }
 
     pub(crate) fn take_former(&mut self) -> Option<FormerId> {

@@ -16,7 +16,7 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use super::Identity;
-use crate::types::{Config, Event, Now, Role, Steady};
+use crate::primitives::{Config, Event, Now, Role, Steady};
 
 impl Identity {
     pub(crate) fn lent(&self) -> Vec<(ReplicaId, Option<u64>)> {

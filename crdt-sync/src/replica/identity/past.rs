@@ -11,9 +11,9 @@
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
+use crate::persistence::Meta;
+use crate::primitives::{Opening, Own};
 use crate::replica::roster::Roster;
-use crate::storage::Meta;
-use crate::types::{Opening, Own};
 
 /// Marks a row that is no opening. Those draw their nonce at random.
 pub(in crate::replica) const NO_OPENING: u64 = 0;

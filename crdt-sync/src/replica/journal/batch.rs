@@ -13,8 +13,8 @@ use crdt_core::{ReplicaId, Timestamp, Writer};
 
 use super::{Disk, Journal, Pending};
 use crate::model::Model;
-use crate::storage::{Meta, Persist, Stage};
-use crate::types::{Config, Durability, Now, Ticket};
+use crate::persistence::{Meta, Persist, Stage};
+use crate::primitives::{Config, Durability, Now, Ticket};
 use crate::wire::{Message, Record};
 
 /// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.

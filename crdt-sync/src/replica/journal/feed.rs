@@ -7,9 +7,9 @@ use crdt_core::internal::Moves;
 
 use super::Journal;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::storage::feed::Rows;
-use crate::storage::{Feed, FeedCursor, FeedError, Loaded};
-use crate::types::{Config, OpenError};
+use crate::persistence::feed::Rows;
+use crate::persistence::{Feed, FeedCursor, FeedError, Loaded};
+use crate::primitives::{Config, OpenError};
 
 /// So few entries are not weighed before their changes are made.
 const UNWEIGHED_MAX: u64 = 8;

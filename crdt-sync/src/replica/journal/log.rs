@@ -12,9 +12,9 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::internal::small::{BTreeMap, Nested as _};
 
 use crate::model::Model;
+use crate::persistence::LogEntry;
+use crate::primitives::{Limits, Own, Wall};
 use crate::repair::LogIndex;
-use crate::storage::LogEntry;
-use crate::types::{Limits, Own, Wall};
 use crate::wire::Record;
 
 /// About what a record takes in the index, and in a store in memory, beside its bytes.

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use super::{Journal, Pending};
 use crate::model::Model;
-use crate::types::{Config, Now, Steady};
+use crate::primitives::{Config, Now, Steady};
 
 /// After so many bytes of frames, their records no longer wait for the disk to be free.
 const GATHERED_BYTES_MAX: usize = 1 << 20;

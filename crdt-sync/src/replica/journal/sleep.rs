@@ -3,9 +3,9 @@
 use super::Journal;
 use super::log::Log;
 use crate::model::Model;
+use crate::persistence::LogEntry;
+use crate::persistence::rows::Stored;
 use crate::sketch::LiveSketch;
-use crate::storage::LogEntry;
-use crate::storage::rows::Stored;
 
 impl<S: Model> Journal<S> {
     /// Returns whether loading the store would give the present state: all batches are durable, and nothing is pending.

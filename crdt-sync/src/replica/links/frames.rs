@@ -7,7 +7,7 @@ use crdt_core::clocks::DotSet;
 
 use super::Links;
 use crate::model::{DataType, Model};
-use crate::types::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
+use crate::primitives::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
 use crate::wire::{Message, Stats};
 
 /// About what a summary takes for each writer, at most.

@@ -7,7 +7,7 @@ use crdt_core::clocks::DotSet;
 use super::Links;
 use super::peer::Lane;
 use crate::model::Model;
-use crate::types::PeerId;
+use crate::primitives::PeerId;
 
 impl<S: Model> Links<S> {
     /// Returns the near links, or `None` if all links are near.

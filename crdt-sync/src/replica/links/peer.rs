@@ -13,9 +13,9 @@ use std::sync::Arc;
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
-use crate::types::few::Few;
-use crate::types::schedule::Allowance;
-use crate::types::{Config, LinkKind, Open, Role, Steady, Ticket};
+use crate::primitives::few::Few;
+use crate::primitives::schedule::Allowance;
+use crate::primitives::{Config, LinkKind, Open, Role, Steady, Ticket};
 use crate::wire::frame::pieces::Pieces;
 use crate::wire::frame::{FrameReader, FrameWriter};
 

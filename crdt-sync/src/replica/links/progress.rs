@@ -16,9 +16,9 @@ use crdt_core::clocks::DotSet;
 use super::Links;
 use super::peer::{ROUTES_MAX, SentRow};
 use crate::model::Model;
+use crate::primitives::{Config, Event, LinkKind, Now, PeerId, Role};
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
-use crate::types::{Config, Event, LinkKind, Now, PeerId, Role};
 
 /// About what the id of a row takes in a frame, and each run of its dots.
 const ID_BYTES: usize = 24;

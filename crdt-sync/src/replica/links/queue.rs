@@ -14,9 +14,9 @@ use crdt_core::clocks::DotSet;
 
 use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};
+use crate::primitives::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::types::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
 use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.

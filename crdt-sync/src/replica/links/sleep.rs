@@ -2,7 +2,7 @@
 
 use super::Links;
 use crate::model::Model;
-use crate::types::PeerId;
+use crate::primitives::PeerId;
 
 impl<S: Model> Links<S> {
     /// Frees the buffers that only edits need.

@@ -13,10 +13,10 @@ use crdt_core::clocks::DotSet;
 
 use super::{Context, Order};
 use crate::model::Model;
+use crate::primitives::{Call, DECIDES, Now, Open, PeerId, SealError, Steady, Voters};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
 use crate::strong::{Electorate, Handover};
-use crate::types::{Call, DECIDES, Now, Open, PeerId, SealError, Steady, Voters};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A voter leaves the handover to the proposer for so many times [`ask_again`](crate::Timing::ask_again).

@@ -11,10 +11,10 @@ use crdt_core::ReplicaId;
 
 use super::{Action, Context, Order};
 use crate::model::Model;
+use crate::primitives::{Ballot, DECIDES, Mode, Now, PeerId, Ticket};
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::types::{Ballot, DECIDES, Mode, Now, PeerId, Ticket};
 use crate::wire::{Message, Promise, Record, Reply};
 
 /// So often the same is asked before a new attempt is made.

@@ -26,8 +26,8 @@ use crdt_core::internal::small::Nested as _;
 use super::turns::Turns;
 use super::{Action, Context, Order};
 use crate::model::Model;
-use crate::types::few::Few;
-use crate::types::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
+use crate::primitives::few::Few;
+use crate::primitives::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
 use crate::wire::{Extension, Fate, Message, Record, SlotMessage};
 
 /// The extension of a record that no other commit has alike.

@@ -8,7 +8,7 @@
 
 use core::time::Duration;
 
-use crate::types::Steady;
+use crate::primitives::Steady;
 
 /// After one pass, most callers find that they have nothing to commit any more. So the leader waits only briefly.
 const BRIEF: Duration = Duration::from_millis(10);

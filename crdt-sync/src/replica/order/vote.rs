@@ -11,9 +11,9 @@ use crdt_core::clocks::Dot;
 
 use super::{Action, Context, Order};
 use crate::model::Model;
+use crate::primitives::{Ballot, DECIDES, Mode, PeerId, Ticket};
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::view::View;
-use crate::types::{Ballot, DECIDES, Mode, PeerId, Ticket};
 use crate::wire::{Message, Record, Reply, SlotMessage};
 
 /// A ballot of a round that is higher by more than this is made up: it would leave no rounds to anybody else.

@@ -8,7 +8,7 @@ use crdt_core::internal::Moves;
 use super::Excess;
 use super::gauge::{Gauge, Growth, Measure, adds_only_tombstones};
 use crate::model::{Model, StateOps as _};
-use crate::types::OverQuota;
+use crate::primitives::OverQuota;
 
 /// New tombstones may exceed the quota by half, or by this if that is more.
 const SPARE_BYTES_MIN: u64 = 2 << 20;

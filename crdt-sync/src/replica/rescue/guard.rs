@@ -15,8 +15,8 @@ use super::checkpoints::{Checkpoints, restore};
 use super::reissue::Reissue;
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, Model};
+use crate::primitives::Own;
 use crate::replica::view::View;
-use crate::types::Own;
 use crate::wire::Record;
 
 /// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::sans_io::Replica::guard_edits).

@@ -29,9 +29,9 @@ use super::peek::Sight;
 use super::reissue::Reissue;
 use super::{Context, Rescue};
 use crate::model::{Model, StateOps as _};
+use crate::primitives::{Now, Opening, PeerId, Steady};
 use crate::replica::journal::log::Log;
 use crate::replica::view::View;
-use crate::types::{Now, Opening, PeerId, Steady};
 use crate::wire::Record;
 
 /// How long the replica waits for a peer's record.

@@ -1,6 +1,6 @@
 //! A proof that a store was put back, which needs no file system and no log.
 //!
-//! Each opening of a store draws a nonce, [`Open::instance`](crate::types::Open::instance). The store keeps the nonces of its last
+//! Each opening of a store draws a nonce, [`Open::instance`](crate::primitives::Open::instance). The store keeps the nonces of its last
 //! openings, each with the counter at which it began. Whoever gets an edit from its writer also learns the nonce, and remembers
 //! how far that opening has got. If the writer hears this later and does not know it, its store is an older copy. It gives up
 //! the id.
@@ -25,12 +25,12 @@ use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::Model;
+use crate::persistence::Meta;
+use crate::primitives::schedule::Allowance;
+use crate::primitives::{LinkKind, Now, Opening, PeerId, Role, Steady};
 use crate::replica::identity::NO_OPENING;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::storage::Meta;
-use crate::types::schedule::Allowance;
-use crate::types::{LinkKind, Now, Opening, PeerId, Role, Steady};
 use crate::wire::Message;
 
 /// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.

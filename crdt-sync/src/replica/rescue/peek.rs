@@ -12,8 +12,8 @@ use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
-use crate::types::PeerId;
-use crate::types::schedule::Draw;
+use crate::primitives::PeerId;
+use crate::primitives::schedule::Draw;
 use crate::wire::{CancelReason, Message, RepairId};
 
 /// True repairs have smaller names.

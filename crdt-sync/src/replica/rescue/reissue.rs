@@ -17,9 +17,9 @@ use crdt_core::clocks::{Dot, DotRun, DotSet};
 use super::checkpoints::Checkpoints;
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, Model, StateOps as _};
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Opening, Own};
 use crate::replica::view::View;
-use crate::types::schedule::Draw;
-use crate::types::{Opening, Own};
 
 /// What becomes of the unshown edits.
 pub(super) enum Reissue<S: Model> {

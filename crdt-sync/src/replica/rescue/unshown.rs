@@ -22,11 +22,11 @@ use crdt_core::clocks::{Dot, DotSet};
 
 use super::{Action, Context, Rescue};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::persistence::Meta;
+use crate::primitives::{Event, Own, PeerId};
 use crate::repair::{LogIndex as _, RepairAction};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::storage::Meta;
-use crate::types::{Event, Own, PeerId};
 use crate::wire::{Message, Payload, Record};
 
 /// Which own edits have not left this replica, and which records it compares with those of its peers.

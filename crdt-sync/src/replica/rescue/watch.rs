@@ -14,8 +14,8 @@ use std::collections::VecDeque;
 use crdt_core::clocks::{Dot, DotSet};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::primitives::{Event, Own, PeerId};
 use crate::replica::journal::log::Log;
-use crate::types::{Event, Own, PeerId};
 use crate::wire::Message;
 
 pub(crate) struct Watch<S: Model> {

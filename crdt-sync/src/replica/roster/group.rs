@@ -14,7 +14,7 @@ use crdt_core::clocks::DotSet;
 
 use super::known::Base;
 use super::{Roster, Standing};
-use crate::types::Steady;
+use crate::primitives::Steady;
 
 impl Roster {
     /// Returns a number that grows whenever a member begins or ceases to count. A group compares it to find which

@@ -2,11 +2,11 @@
 
 use crdt_core::ReplicaId;
 
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Own, Voters, group_of, store_group};
 use crate::replica::view::View;
 use crate::replica::voting::{Alone, Mandate};
 use crate::strong::Claim;
-use crate::types::schedule::Draw;
-use crate::types::{Own, Voters, group_of, store_group};
 use crate::wire::Announcement;
 
 impl Alone {

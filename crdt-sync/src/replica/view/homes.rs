@@ -5,8 +5,8 @@
 //! votes alone has marked the data as its own.
 
 use super::View;
+use crate::primitives::{LinkKind, Open, group_of};
 use crate::replica::links::peer::Peer;
-use crate::types::{LinkKind, Open, group_of};
 use crate::wire::Announcement;
 
 pub(crate) enum Told<'a> {

@@ -12,9 +12,9 @@ use crdt_core::clocks::DotSet;
 
 use super::View;
 use crate::model::{DeltaOps as _, Model};
+use crate::primitives::PeerId;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::strong::Electorate;
-use crate::types::PeerId;
 use crate::wire::{Payload, Record};
 
 impl View<'_> {

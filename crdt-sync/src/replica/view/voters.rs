@@ -7,10 +7,10 @@ use crdt_core::ReplicaId;
 use crdt_core::internal::small::Sort as _;
 
 use super::View;
+use crate::primitives::{DECIDES, Own, PeerId, Voters};
 use crate::replica::links::peer::Peer;
 use crate::replica::voting::may_vote;
 use crate::strong::{Electorate, Here};
-use crate::types::{DECIDES, Own, PeerId, Voters};
 
 impl View<'_> {
     pub(crate) fn votes(&self) -> bool {

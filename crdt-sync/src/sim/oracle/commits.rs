@@ -16,8 +16,8 @@ use crdt_core::{Delta, ReplicaId};
 
 use super::history::Told;
 use super::{Edit, Named, Oracle};
+use crate::primitives::{Own, Ticket};
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Own, Ticket};
 
 /// What is known of commits.
 pub(in crate::sim) struct Commits<S: Enrolled> {
@@ -184,7 +184,7 @@ impl<S: Enrolled> Oracle<S> {
 
     /// Returns the shared id under which all commits of a run are written.
     pub(super) fn group(&self) -> ReplicaId {
-        crate::types::group_of(crate::sim::profile::SCOPE)
+        crate::primitives::group_of(crate::sim::profile::SCOPE)
     }
 
     fn group_dot(&self, first: u64) -> Option<crdt_core::clocks::Dot> {

@@ -15,9 +15,9 @@ use crdt_core::laws::Enrolled;
 
 use super::Oracle;
 use crate::model::Holds;
+use crate::primitives::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
 use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
 
 /// What is true of clients and voters.
 #[derive(Default)]

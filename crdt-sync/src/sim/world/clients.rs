@@ -16,10 +16,10 @@ use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
 use crate::model::{Holds, with_editor};
+use crate::primitives::{Ack, Call, Guarantees, Level, Outcome, Ticket, Token};
 use crate::replica::{Session, SessionError};
 use crate::sim::oracle::sessions::{Sight, Writing};
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Ack, Call, Guarantees, Level, Outcome, Ticket, Token};
 
 /// What clients rely on, one after the other.
 const GUARANTEES: [Guarantees; 5] = [
@@ -141,7 +141,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             acknowledged,
             committed: self.oracle.shown_commits(),
             level,
-            achieved: crate::types::Achieved::default(),
+            achieved: crate::primitives::Achieved::default(),
         };
 
         self.expect(node, call, ms);

@@ -9,8 +9,8 @@ use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
 use crate::model::{Holds, with_editor};
+use crate::primitives::{Call, Outcome, Own, Ticket};
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Call, Outcome, Own, Ticket};
 
 /// How long somebody waits to hear what became of a commit.
 const FOLLOWED_MS: u64 = 5_000;

@@ -8,10 +8,10 @@ use crdt_core::laws::Enrolled;
 
 use super::World;
 use crate::model::Holds;
+use crate::primitives::{Config, LinkKind, Open, Role};
 use crate::sim::chance::Chance;
 use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Config, LinkKind, Open, Role};
 use crate::wire::{FrameWriter, Message, with_check};
 
 /// More links than a replica has repair slots.
@@ -76,7 +76,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Brings up a link from a new stranger to a replica, and returns its id. What the replica sends on it is
     /// discarded.
-    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::types::PeerId, Violation> {
+    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::primitives::PeerId, Violation> {
         let peer = self.fresh_peer();
         self.nodes[node].strangers.push(peer);
         self.input(node, |replica, now| replica.peer_up(peer, kind, now))?;
@@ -84,7 +84,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     }
 
     /// Closes a stranger's link, unless the replica has closed it or was stopped meanwhile.
-    pub(super) fn leave(&mut self, node: usize, peer: crate::types::PeerId) -> Result<(), Violation> {
+    pub(super) fn leave(&mut self, node: usize, peer: crate::primitives::PeerId) -> Result<(), Violation> {
         if self.nodes[node].strangers.contains(&peer) {
             self.close(node, peer)?;
         }
@@ -102,7 +102,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Delivers a stranger's frame to a replica, and checks that its dots are unchanged, whether or not it refuses the
     /// frame.
-    fn send_hostile_frame(&mut self, node: usize, peer: crate::types::PeerId, frame: &[u8]) -> Result<(), Violation> {
+    fn send_hostile_frame(
+        &mut self,
+        node: usize,
+        peer: crate::primitives::PeerId,
+        frame: &[u8],
+    ) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let before = (replica.data::<S>().dots_digest(), replica.received().clone());
         let refused = replica.stats().frames_refused;

@@ -11,10 +11,10 @@ use crdt_core::{Delta, ReplicaId, Timestamp};
 
 use super::World;
 use crate::model::Holds;
+use crate::primitives::{Ballot, Config, LinkKind, Open, Opening, Own, RefuseReason, Role, group_of};
 use crate::replica::Replica;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
-use crate::types::{Ballot, Config, LinkKind, Open, Opening, Own, RefuseReason, Role, group_of};
 use crate::wire::{Ask, FrameWriter, Message, Payload, Record, Refuse, SlotMessage};
 
 const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);

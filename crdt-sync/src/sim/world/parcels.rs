@@ -9,10 +9,10 @@ use crdt_core::laws::Enrolled;
 
 use super::World;
 use crate::model::Holds;
+use crate::primitives::Ticket;
 use crate::sim::chance::Chance;
 use crate::sim::step::Damage;
 use crate::sim::violation::{Check, Violation};
-use crate::types::Ticket;
 use crate::wire::ParcelError;
 
 /// So many lie about at a time; of more, the oldest is lost.

@@ -116,7 +116,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             let top = replica.frontier().clone();
             let own = self.nodes[0].replica.as_ref().map(|first| first.frontier());
             // Where records come before their causes, so may the top.
-            let ordered = self.profile.config.mode == crate::types::Mode::Causal && !self.oracle.tainted;
+            let ordered = self.profile.config.mode == crate::primitives::Mode::Causal && !self.oracle.tainted;
             Check::Causes.holds(own == Some(&top) || !ordered, || {
                 format!("replicas 0 and {number} have received the same, and their frontiers are {own:?} and {top:?}")
             })?;
@@ -221,7 +221,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Counts the finished repairs of all running replicas: those that found no difference, and the others by their
     /// method.
     fn repairs_so_far(&self) -> (u64, [u64; 4]) {
-        use crate::types::RepairTier::{LiveSet, Log, Same, Sketch, Whole};
+        use crate::primitives::RepairTier::{LiveSet, Log, Same, Sketch, Whole};
         let by = |tier| {
             let replicas = self.nodes.iter().filter_map(|node| node.replica.as_ref());
             replicas.map(|replica| replica.stats().repairs_by(tier)).sum::<u64>()

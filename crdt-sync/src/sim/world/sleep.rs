@@ -12,9 +12,9 @@ use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
 use crate::model::Holds;
+use crate::primitives::PeerId;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
-use crate::types::PeerId;
 
 /// What the sleepers of a run have met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

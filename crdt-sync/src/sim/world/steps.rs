@@ -11,11 +11,11 @@ use crdt_core::laws::{Enrolled, Refused, StoreOp};
 
 use super::{Happening, World};
 use crate::model::{Holds, with_editor};
+use crate::primitives::Fault;
 use crate::sim::chance::Chance;
 use crate::sim::disk::{Image, Marker};
 use crate::sim::step::Step;
 use crate::sim::violation::{Check, Violation};
-use crate::types::Fault;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Takes one step, and lets what it sets off at once happen.

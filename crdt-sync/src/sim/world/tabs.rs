@@ -9,8 +9,8 @@ use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
 use crate::model::Holds;
+use crate::primitives::{LinkKind, Role};
 use crate::sim::violation::Violation;
-use crate::types::{LinkKind, Role};
 
 /// Ids that a home has at hand: so few that it asks for more.
 const OFFERED: usize = 2;
@@ -73,7 +73,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     }
 
     /// Returns the tab's peer id for its first live link to a full replica, at which it can borrow or return an id.
-    fn home_of(&self, tab: usize) -> Option<crate::types::PeerId> {
+    fn home_of(&self, tab: usize) -> Option<crate::primitives::PeerId> {
         self.links.iter().find_map(|link| {
             let side = link.side_of(tab)?;
             (self.role(link.ends[1 - side].node) == Role::Replica).then_some(link.ends[side].peer).flatten()

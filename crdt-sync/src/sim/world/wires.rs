@@ -8,9 +8,9 @@ use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
 use crate::model::Holds;
+use crate::primitives::{FrameError, PeerId};
 use crate::sim::net::{Fate, damaged};
 use crate::sim::violation::{Check, Violation};
-use crate::types::{FrameError, PeerId};
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn fresh_peer(&mut self) -> PeerId {

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use crdt_core::ReplicaId;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::primitives::{Ballot, Config};
 use crate::strong::{Here, Seat, Vote};
-use crate::types::{Ballot, Config};
 use crate::wire::{Reply, SlotMessage};
 
 pub(super) const VOTERS: usize = 3;

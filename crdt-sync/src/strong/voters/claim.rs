@@ -11,7 +11,7 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::{Document, ReplicaId, Value, Writer};
 
 use super::field::adding;
-use crate::types::{ScopeId, is_group};
+use crate::primitives::{ScopeId, is_group};
 
 /// Says which store decides the commits. Of several, the greatest holds, except [at a lone store](Self::holding).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

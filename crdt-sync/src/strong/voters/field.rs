@@ -16,7 +16,7 @@ use crdt_core::{Causal, Delta, Document, ReplicaId, Value, Writer};
 
 use super::Electorate;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::types::Voters;
+use crate::primitives::Voters;
 
 const FIELD: &str = Document::VOTERS;
 

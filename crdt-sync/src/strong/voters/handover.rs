@@ -3,7 +3,7 @@
 use crdt_core::ReplicaId;
 
 use super::Electorate;
-use crate::types::Config;
+use crate::primitives::Config;
 
 /// The answers of sealed replicas, by their ids. `F` says what one of them had.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

@@ -8,7 +8,7 @@ use crdt_core::ReplicaId;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::{Electorate, Handover};
-use crate::types::{Config, Fault, ScopeId, Voters};
+use crate::primitives::{Config, Fault, ScopeId, Voters};
 
 const SEEN: &str = "a quorum read shows what was acknowledged before it";
 const ONE_SET: &str = "replicas with the same commits have the same voters";

@@ -14,7 +14,7 @@ use crdt_core::{DecodeError, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
 use crate::model::{DataType, DeltaOps as _, Model};
-use crate::types::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
+use crate::primitives::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
 use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
 #[cfg(feature = "drive")]
 use crate::wire::group::{GROUP, GroupMessage};
@@ -424,7 +424,7 @@ impl<S: Model> Message<S> {
             ASK_VOTERS => Self::AskVoters,
             VOTERS => Self::Voters(Announcement::read(from)?),
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(data, from)?)),
-            super::HEARD => Self::Heard(crate::types::Opening {
+            super::HEARD => Self::Heard(crate::primitives::Opening {
                 replica: from.replica()?,
                 nonce: read_u64(from)?,
                 last: read_last(from)?,

@@ -13,7 +13,7 @@ use crdt_core::ReplicaId;
 use super::pack::Packer;
 use super::{FORGET, FrameWriter};
 use crate::model::Model;
-use crate::types::{FrameError, LinkKind};
+use crate::primitives::{FrameError, LinkKind};
 use crate::wire::{Message, Record};
 
 /// Links differ in their dictionaries and in the records that they lack. So many variants are remembered.

@@ -13,7 +13,7 @@ use crdt_core::codec::VERSION_MAX;
 use super::check::{CHECK_BYTES, checked};
 use super::pack::{Packer, Past, is_packed};
 use super::{FrameError, PUSH};
-use crate::types::Open;
+use crate::primitives::Open;
 
 const MARK: u8 = 0xE0;
 const FLAGS: u8 = 0x0F;

@@ -13,7 +13,7 @@ use crdt_core::codec::DecodeErrorKind;
 use super::check::{CHECK_BYTES, with_check};
 use super::{FrameReader, FrameWriter, too_long};
 use crate::model::{DataType, Model};
-use crate::types::{FrameError, Limits, LinkKind, Open};
+use crate::primitives::{FrameError, Limits, LinkKind, Open};
 use crate::wire::Message;
 
 pub(crate) const PART: u8 = 36;

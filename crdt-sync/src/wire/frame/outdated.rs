@@ -41,7 +41,7 @@ pub(crate) fn respell_open(frame: &[u8]) -> Option<Vec<u8>> {
 /// read it. A relay sends it before it has opened a document.
 #[cfg(feature = "relay")]
 pub(crate) fn refusal() -> Vec<u8> {
-    use crate::types::{FrameError, Limits, LinkKind, RefuseReason, ScopeId};
+    use crate::primitives::{FrameError, Limits, LinkKind, RefuseReason, ScopeId};
     use crate::wire::{Message, Refuse};
     let refuse = Refuse { reason: RefuseReason::Version, kind: OPEN, detail: FrameError::Outdated.to_string() };
     // On a stream, a refusal does not name the scope.

@@ -11,7 +11,7 @@
 //! That one holds the number of the repair, which differs with each attempt, so the newest copy of it counts.
 
 use super::check::{CHECK_BYTES, check_of, checked, with_check};
-use crate::types::{FrameError, Limits, Open};
+use crate::primitives::{FrameError, Limits, Open};
 
 pub(crate) const PIECE: u8 = 35;
 

@@ -7,7 +7,7 @@
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder, Ids};
 use crdt_core::{DecodeError, ReplicaId};
 
-use crate::types::Opening;
+use crate::primitives::Opening;
 use crate::wire::Extension;
 use crate::wire::record::codec::read_last;
 
@@ -50,7 +50,7 @@ mod tests {
     /// A stranger could send a postmark with its introduction, and so cost any writer its id.
     #[test]
     fn an_introduction_has_no_postmark() {
-        use crate::types::{Config, LinkKind, Open, ScopeId};
+        use crate::primitives::{Config, LinkKind, Open, ScopeId};
         use crate::wire::{FrameReader, FrameWriter, Message};
         let config = Config::new(ScopeId::named("marks"));
         let replica = ReplicaId::from_u128(1);

@@ -8,7 +8,7 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 use crdt_core::internal::COUNTER_MAX;
 
-use crate::types::{FrameError, Limits};
+use crate::primitives::{FrameError, Limits};
 
 /// The rows of a set: each replica with its runs.
 fn rows(set: &DotSet) -> Vec<(ReplicaId, Vec<(u64, u64)>)> {

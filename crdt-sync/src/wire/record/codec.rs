@@ -23,7 +23,7 @@ use crdt_core::internal::small::xxh3_64;
 use crdt_core::{DecodeError, ReplicaId, Timestamp};
 
 use crate::model::{DataType, DeltaOps as _, Model, data_type};
-use crate::types::{FrameError, Limits, Own};
+use crate::primitives::{FrameError, Limits, Own};
 use crate::wire::{Extension, Payload, Record};
 
 /// The version of the form that stands alone, unless its data needs a higher one.

@@ -9,8 +9,8 @@ use crdt_core::types::{Red, RedCursor};
 
 use crate::drive::across::{Participant, Transactions};
 use crate::drive::node::Node;
-use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
-use crate::types::{Config, ScopeId, StorageError, Voters};
+use crate::persistence::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
+use crate::primitives::{Config, ScopeId, StorageError, Voters};
 
 pub(super) const OPENING: i64 = 100;
 

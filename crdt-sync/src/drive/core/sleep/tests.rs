@@ -16,8 +16,8 @@ use crate::drive::core::workers::Workers;
 use crate::drive::node::Node;
 use crate::drive::node::any::AnyNode;
 use crate::model::data_type;
-use crate::storage::{Batch, LogRecord, MemoryStorage, Storage};
-use crate::types::{Config, Event, PeerId, RepairTier, ScopeId, StorageError};
+use crate::persistence::{Batch, LogRecord, MemoryStorage, Storage};
+use crate::primitives::{Config, Event, PeerId, RepairTier, ScopeId, StorageError};
 
 type Set = OrSet<u64>;
 

@@ -9,7 +9,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
-use crate::types::Ticket;
+use crate::primitives::Ticket;
 
 /// An answer of the store. If its runtime ends before it has run, it goes to a worker.
 struct Answer(Option<Arc<Driver>>, Ticket);

@@ -21,7 +21,7 @@ use super::{ANSWER_WITHIN, Nats};
 use crate::drive::core::watch::Watch;
 use crate::drive::engine::{EngineError, Page, Pages};
 use crate::drive::net::buffers::Buffered;
-use crate::types::ScopeId;
+use crate::primitives::ScopeId;
 
 /// Returns the pages of a scope's log from the message `from` on, until the first error.
 ///

@@ -200,8 +200,8 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::storage::MemoryStorage;
-    use crate::types::{Config, ScopeId};
+    use crate::persistence::MemoryStorage;
+    use crate::primitives::{Config, ScopeId};
 
     /// It found out at its next timer, after up to a minute, and kept all of the node until then.
     #[tokio::test]

@@ -24,7 +24,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 
 use super::lengths::Lengths;
 use crate::drive::net::buffers::{Buffered, Buffers};
-use crate::types::Limits;
+use crate::primitives::Limits;
 
 /// A socket's buffer grows to twice its longest message, and never shrinks.
 const BUFFER_BYTES_PER_BYTE: usize = 2;

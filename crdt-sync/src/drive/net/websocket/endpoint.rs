@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use super::mux::Label;
 use super::route::Route;
 use super::{Greeting, SharedSocket};
-use crate::types::PeerId;
+use crate::primitives::PeerId;
 
 /// The URL and credentials of a WebSocket server, such as a relay. Pass it to [`connect_to`](super::connect_to).
 ///

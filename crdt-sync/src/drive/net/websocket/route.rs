@@ -17,7 +17,7 @@ use super::{Link, bounds, io_error};
 use crate::drive::net::GREETING_WITHIN;
 #[cfg(feature = "tls")]
 use crate::drive::net::trust::{self, Authorities, Check};
-use crate::types::Limits;
+use crate::primitives::Limits;
 
 #[derive(Clone)]
 pub(crate) struct Route {

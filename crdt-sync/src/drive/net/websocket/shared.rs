@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
 use super::mux::{self, Label, Mux};
 use super::{Link, Route};
 use crate::drive::net::buffers::Buffers;
-use crate::types::Limits;
+use crate::primitives::Limits;
 
 /// A server that knows neither mostly takes the first.
 const OFFER: &str = "crdt.v1,crdt.mux.v1";

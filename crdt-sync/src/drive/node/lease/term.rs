@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant, SystemTime};
 
 use super::Holder;
-use crate::types::Steady;
+use crate::primitives::Steady;
 
 /// How long a holder may take the lease for its own.
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use crdt_core::codec::Canonical as _;
 use crdt_core::{ReplicaId, Value};
 
 use super::note::{self, Note};
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 
 const OTHERS_MAX: usize = 1_024;
 /// The most bytes that the states of all others take together.

@@ -10,10 +10,10 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 
 use crate::drive::engine::{Engine, Pages, Reply};
+use crate::primitives::ScopeId;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::charge::{Charge, Growth};
 use crate::relay::documents::open::memory::Trusted;
-use crate::types::ScopeId;
 
 /// Merging a message takes so many times its bytes at most, as for a frame.
 const BYTES_PER_MESSAGE_BYTE: usize = 64;

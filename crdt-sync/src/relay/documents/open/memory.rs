@@ -12,10 +12,10 @@ use tokio::time::{sleep, timeout};
 
 use super::{Guest, OpenDocuments, Table, close_document};
 use crate::drive::core::aside;
+use crate::primitives::ScopeId;
 use crate::relay::base::budget::{Budget, Holding, Shortage, WAIT_MAX};
 use crate::relay::documents::admission::Admission;
 use crate::relay::documents::charge::{Charge, Sizes};
-use crate::types::ScopeId;
 
 /// The pause between two rounds of making room.
 const PAUSE: Duration = Duration::from_millis(10);

@@ -14,10 +14,10 @@ use super::{Slot, Table};
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
 use crate::drive::core::sleep::Awake;
+use crate::primitives::{NodeError, ScopeId};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::admission::Admission;
 use crate::relay::documents::statistics::{EMPTY_BYTES, Statistics};
-use crate::types::{NodeError, ScopeId};
 
 /// A link, or a clean close, waits so many times for the memory to wake its document.
 const ATTEMPTS_MAX: usize = 5;

@@ -4,10 +4,10 @@ use futures_util::future::BoxFuture;
 use tokio::time::timeout;
 
 use super::*;
+use crate::persistence::MemoryStorage;
 use crate::relay::base::budget::Budget;
 use crate::relay::base::memory_limit::MemoryLimit;
 use crate::relay::documents::Start;
-use crate::storage::MemoryStorage;
 
 /// A relay without peers.
 struct Lone;

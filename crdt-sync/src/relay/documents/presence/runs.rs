@@ -13,7 +13,7 @@ use std::time::Duration;
 use crdt_core::ReplicaId;
 
 use crate::drive::node::presence::note::{self, Note};
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 
 /// The most that the runs of one link may weigh: the largest state, and others beside it. The link of a peer carries
 /// those of all its clients.

@@ -5,11 +5,11 @@
 use std::sync::Arc;
 
 use super::{Saved, State, Trouble, load, own_limits};
+use crate::primitives::{NodeError, ScopeId};
 use crate::relay::base::close_reason::CloseReason;
+use crate::relay::database::document::DocumentStorage;
+use crate::relay::database::repository::Repository;
 use crate::relay::documents::Documents;
-use crate::relay::storage::document::DocumentStorage;
-use crate::relay::storage::repository::Repository;
-use crate::types::{NodeError, ScopeId};
 
 impl Documents {
     /// Erases deleted data for good, and returns the count that `erase` reports.

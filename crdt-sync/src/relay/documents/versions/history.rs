@@ -19,15 +19,15 @@ use super::{Saved, State, Trouble, Versions, load, own_limits};
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
 use crate::platform::time::now_ms;
+use crate::primitives::{NodeError, ScopeId, StorageFault};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
+use crate::relay::database::Tenure;
+use crate::relay::database::repository::Repository;
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::sleep::Loader;
 use crate::relay::documents::statistics::state_bytes;
-use crate::relay::storage::Tenure;
-use crate::relay::storage::repository::Repository;
-use crate::types::{NodeError, ScopeId, StorageFault};
 
 /// Editing that never pauses gets a version after the time of so many pauses.
 const PAUSES_MAX: u32 = 10;

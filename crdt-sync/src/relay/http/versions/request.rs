@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::primitives::ScopeId;
 use crate::relay::auth::access::Access;
 use crate::relay::base::budget::Reservation;
 use crate::relay::base::idempotency::Hash;
@@ -23,7 +24,6 @@ use crate::relay::http::reply::Reply;
 use crate::relay::http::request::{self, Action, DocumentRequest, NAME_BYTES_MAX};
 use crate::relay::http::routes::Call;
 use crate::relay::http::schema::Fields;
-use crate::types::ScopeId;
 
 const EXCEPT_MAX: usize = 1_000;
 /// A client that accepts this media type gets the bytes of a version with a checksum.

@@ -1,9 +1,9 @@
 use crdt_core::clocks::DotSet;
 use crdt_core::{Delta, Document, ReplicaId};
 
+use crate::persistence::Loaded;
+use crate::primitives::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady};
 use crate::replica::{Alone, Mandate, Replica};
-use crate::storage::Loaded;
-use crate::types::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady};
 
 const LINK: PeerId = PeerId(1);
 const LATE: Steady = Steady(60_000);

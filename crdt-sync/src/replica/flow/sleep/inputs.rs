@@ -14,11 +14,11 @@ use crdt_core::clocks::DotSet;
 
 use super::Sleeping;
 use crate::model::Model;
+use crate::primitives::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
 use crate::replica::flow::connect::HELLO;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::{Known, MANY_WRITERS};
 use crate::replica::{Replica, Transmit};
-use crate::types::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
 use crate::wire::frame::{GOSSIP, HAVE, KNOWN};
 use crate::wire::{Hello, Message};
 

@@ -10,10 +10,10 @@ use crdt_core::clocks::Dot;
 
 use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
 use crate::model::Model;
+use crate::primitives::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
 use crate::replica::journal::log::Log;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
-use crate::types::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
 use crate::wire::{Fate, Message, Record, SlotMessage};
 
 impl<S: Model> Proposal<S> {

@@ -4,8 +4,8 @@
 
 use super::{Origin, Proposal};
 use crate::model::Model;
+use crate::primitives::{Now, Steady};
 use crate::replica::order::{Action, Context, Order};
-use crate::types::{Now, Steady};
 use crate::wire::{Fate, Record};
 
 const HELD: Steady = Steady(u64::MAX);

@@ -12,11 +12,11 @@ use std::sync::Arc;
 
 use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
 use crate::model::Model;
+use crate::primitives::{DECIDES, LinkKind, Now, PeerId};
 use crate::replica::links::peer::Rank;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
 use crate::strong::Electorate;
-use crate::types::{DECIDES, LinkKind, Now, PeerId};
 use crate::wire::{Message, Payload, Record, SlotMessage};
 
 impl<S: Model> Order<S> {

@@ -4,10 +4,10 @@ use crdt_core::clocks::DotSet;
 use crdt_test_cases::few_or_full;
 
 use super::Sleeps;
+use crate::primitives::LinkKind;
 use crate::sim::sample::Household;
 use crate::sim::world::World;
 use crate::sim::{Plan, Profile, Schedule, Step, Violation};
-use crate::types::LinkKind;
 
 /// Adjusts a profile so that its replicas can sleep: all links are streams, there is no engine, and at most one votes.
 fn streams(profile: &mut Profile) {

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use crdt_core::ReplicaId;
 
+use crate::primitives::Steady;
 use crate::replica::{ReplicaStatus, Standing};
-use crate::types::Steady;
 
 #[derive(Debug, Default)]
 pub(super) struct Absences(BTreeMap<ReplicaId, Absence>);

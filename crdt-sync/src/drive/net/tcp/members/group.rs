@@ -30,7 +30,7 @@ use crate::drive::core::refusal::{Refusal, refusal_of_stream};
 use crate::drive::core::watch::Watch;
 use crate::drive::net::swim::BYTES_MAX;
 use crate::drive::net::tcp::{Security, Service, Side, serve};
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 
 /// Above this many waiting inputs, those that peers can repeat at will are dropped. The protocol expects losses.
 const INPUTS_MAX: usize = 4_096;

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 
 use crdt_core::ReplicaId;
 
-use crate::types::{PeerId, Steady};
+use crate::primitives::{PeerId, Steady};
 
 #[derive(Debug, Default)]
 pub(super) struct Links(BTreeMap<PeerId, Link>);

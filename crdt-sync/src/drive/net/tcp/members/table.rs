@@ -34,9 +34,9 @@ use super::links::{Link, Links};
 use super::{Member, MemberEvent, Membership};
 use crate::drive::core::health::GroupRefusal;
 use crate::drive::net::swim::{Change, Dropped, Swim};
+use crate::primitives::schedule::Draw;
+use crate::primitives::{ErrorKind, PeerId, Steady};
 use crate::replica::ReplicaStatus;
-use crate::types::schedule::Draw;
-use crate::types::{ErrorKind, PeerId, Steady};
 
 // All of these count intervals between probes.
 /// The longest pause between two attempts to reach a seed or a member.

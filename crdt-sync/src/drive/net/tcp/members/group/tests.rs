@@ -14,9 +14,9 @@ use tokio::time::sleep;
 use super::Group;
 use crate::drive::Node;
 use crate::drive::net::tcp::{Members, Membership, Security, Service, Side, accept, serve};
-use crate::storage::MemoryStorage;
-use crate::types::schedule::Draw;
-use crate::types::{Config, ErrorKind, ScopeId};
+use crate::persistence::MemoryStorage;
+use crate::primitives::schedule::Draw;
+use crate::primitives::{Config, ErrorKind, ScopeId};
 
 const PROBE: Duration = Duration::from_millis(100);
 const FIRST_AFTER: Duration = Duration::from_secs(1);

@@ -11,9 +11,9 @@ use crdt_test_cases::{env_or, few_or_full};
 use super::{Action, Input, Table, Target, UNLINKED_FOR};
 use crate::drive::core::health::GroupRefusal;
 use crate::drive::net::tcp::{Member, MemberEvent, Membership};
+use crate::primitives::schedule::Draw;
+use crate::primitives::{ErrorKind, PeerId, Steady};
 use crate::replica::{ReplicaStatus, Standing};
-use crate::types::schedule::Draw;
-use crate::types::{ErrorKind, PeerId, Steady};
 
 const PROBE_MS: u64 = 100;
 const TICK_MS: u64 = 20;
