@@ -112,6 +112,7 @@ mod platform;
 mod primitives;
 #[cfg(feature = "relay")]
 pub mod relay;
+#[cfg_attr(not(feature = "messages"), allow(dead_code, unreachable_pub, reason = "`internal::messages` exports it"))]
 mod repair;
 mod replica;
 pub mod sans_io;
@@ -119,8 +120,10 @@ pub mod sans_io;
 pub mod service;
 #[cfg(feature = "sim")]
 pub mod sim;
+#[cfg_attr(not(feature = "messages"), allow(dead_code, unreachable_pub, reason = "`internal::messages` exports it"))]
 mod sketch;
 mod strong;
+#[cfg_attr(not(feature = "messages"), allow(dead_code, unreachable_pub, reason = "`internal::messages` exports it"))]
 mod wire;
 
 pub use crdt_core;

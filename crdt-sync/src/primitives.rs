@@ -18,6 +18,7 @@ mod time;
 mod token;
 mod voters;
 
+#[cfg_attr(not(feature = "messages"), allow(unreachable_pub, reason = "`internal::messages` exports it"))]
 pub use ballot::Ballot;
 pub(crate) use ballot::{DECIDES, group_of, is_group, store_group};
 pub use call::{Ack, Call, Outcome, Receipt};
