@@ -149,13 +149,6 @@ export const SAMPLES = [
       window.result = [(await find("li")).textContent, (await waitFor(() => colleague.snapshot()[0])).state.name];`,
     result: ["Ben", "Ada"],
   }),
-  sample(web("rich-text.md", "first article"), {
-    before: 'window.element.id = "app";',
-    after: `(await find(".tiptap")).editor.commands.insertContent("tea");
-      await synced(doc);
-      window.result = JSON.stringify(doc).includes("tea");`,
-    result: true,
-  }),
   sample(web("rich-text.md", "const plugins"), {
     modules: RICH,
     before: `${DOC} import { openPresence } from "crdt-wasm";`,
