@@ -47,8 +47,8 @@
 
 #[doc(no_inline)]
 pub use crdt_core::{
-    Counter, EwFlag, ExpiringMap, GCounter, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, ReplicaId,
-    Timestamp, WholeList, WholeMap, fields,
+    Counter, Document, EwFlag, ExpiringMap, GCounter, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, Timestamp, WholeList, WholeMap, fields, types::Red, types::counter::BoundedCounter, types::map::GMap,
 };
 
 #[doc(no_inline)]
@@ -63,6 +63,6 @@ pub use crate::drive::tcp::{Membership, join};
 #[doc(no_inline)]
 pub use crate::drive::tcp::{Security, listen};
 #[doc(no_inline)]
-pub use crate::drive::{Node, NodeError};
+pub use crate::drive::{AckError, Answer, CommitError, Leases, Node, NodeError, ReadError, Session, blocking};
 #[doc(no_inline)]
 pub use crate::{Ack, Config, Level, ScopeId, Token, Voters};
