@@ -6,9 +6,9 @@
 //!
 //! `cargo xtask bench rich`: random commands, hard pairs of edits, and keystrokes, in ProseMirror with each library's binding.
 //!
-//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/reference/performance.md`.
+//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `benches/results/sync.md`.
 //!
-//! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/reference/performance.md`.
+//! `cargo xtask bench scale`: many replicas, documents and nodes, for `benches/results/sync.md`.
 //!
 //! `cargo xtask bench gossip [SYSTEM NODES]`: groups of up to 100 nodes beside chitchat, for the same page.
 //!

@@ -1,4 +1,4 @@
-//! What one scope costs each of its replicas, from ten to a thousand. `docs/reference/performance.md` explains the table.
+//! What one scope costs each of its replicas, from ten to a thousand. `benches/results/sync.md` explains the table.
 #![allow(clippy::print_stdout, reason = "the table is the result")]
 
 #[path = "../../../crdt-core/tests/allocator/mod.rs"]

@@ -69,7 +69,7 @@ use crate::primitives::{StorageError, StorageFault};
 ///
 /// **Copied and restored files.** A second file, `NAME.marker`, reveals most copies and restores, and the replica then
 /// takes a fresh id. An undetected restore can lose edits, so delete the marker before you open a store that you have put
-/// back. `docs/internals/restores.md` in the repository explains restores, and what happens after a restart of the computer.
+/// back. `docs/operation/backups.md` in the repository explains restores, and what happens after a restart of the computer.
 ///
 /// To delete a store, call [`delete`](Self::delete), or remove both files.
 pub struct RedbStorage {

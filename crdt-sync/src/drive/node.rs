@@ -236,7 +236,7 @@ impl<S: Data> Node<S> {
     /// Confirms that no older copy of the store was restored, so that the node can use its former id at once.
     ///
     /// After a restart of the computer, the node writes under a fresh id until peers confirm that no edits are missing;
-    /// see `docs/internals/restores.md` in the repository.
+    /// see `docs/operation/backups.md` in the repository.
     ///
     /// Call this if there is no such peer and you need to spend from bounded counters, or a vote: both belong to the former
     /// id. If the store is an older copy after all, edits may be lost, also acknowledged ones.

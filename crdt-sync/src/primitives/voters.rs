@@ -15,7 +15,7 @@ use crdt_core::internal::small::{Nested as _, Sort as _, xxh3_64};
 /// Set the same voters at all replicas of the scope, including those that only ask. Open each voter once without them
 /// to learn its id. A voter that lost its store comes back under a fresh id and has no vote: it may have forgotten what
 /// it acknowledged. For the same reason, a voter whose computer was restarted can't vote until it has completed repairs
-/// with enough other voters. `docs/internals/restores.md` in the repository has the numbers, and the rules for restoring voters.
+/// with enough other voters. `docs/operation/backups.md` in the repository has the numbers, and the rules for restoring voters.
 /// A sole voter can't vote until the application [vouches](crate::sans_io::Replica::take_former_id) for its store.
 ///
 /// A vote is counted by the id under which a peer introduces itself. If you can't trust every peer, authenticate links

@@ -1,4 +1,4 @@
-//! Many documents on one relay, and many nodes over TCP. `cargo xtask bench scale` runs the full sizes for `docs/reference/performance.md`.
+//! Many documents on one relay, and many nodes over TCP. `cargo xtask bench scale` runs the full sizes for `benches/results/sync.md`.
 
 use std::process::Stdio;
 

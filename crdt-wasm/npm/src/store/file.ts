@@ -27,7 +27,7 @@ const stores = new Map<string, Store>();
  * next write fails, and none of that write was confirmed.
  *
  * If you restore a backup or a disk image, delete the files named `id` before you open it. The document then takes a new replica id,
- * and other replicas send it what they have. `docs/internals/restores.md` in the manual explains restores and restarts.
+ * and other replicas send it what they have. `docs/operation/backups.md` in the manual explains restores and restarts.
  *
  * A folder of an earlier release is upgraded when it is opened. Stop the programs of that release first.
  */

@@ -87,7 +87,7 @@ function reopened(before: Slot | undefined, runs: readonly (string | undefined)[
  * under a replica id of its own: it takes one from a pool and locks it. Browsers offer no locks over plain HTTP. There, a server lends
  * an id, or each page load takes a new one.
  *
- * A browser profile may have been restored from a backup, so opening a document may take a new id: see `docs/internals/restores.md` in
+ * A browser profile may have been restored from a backup, so opening a document may take a new id: see `docs/operation/backups.md` in
  * the manual.
  *
  * Without IndexedDB, for example on a server, you can create this store, but opening a document throws `PLATFORM`.
