@@ -101,7 +101,7 @@ use self::documents::webhook::{self, Webhook};
 use self::http::Api;
 use self::listener::Listener;
 use crate::drive::core::aside;
-use crate::drive::net::tcp::{Service, server_tls};
+use crate::drive::net::tcp::Service;
 use crate::primitives::{NodeError, ScopeId};
 
 /// How often to look for documents that nobody is in.
@@ -140,7 +140,7 @@ impl Loaded {
         let read =
             |path: &Path| std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error));
         let tls = config.tls.as_ref().map(|tls| {
-            let acceptor = server_tls(&read(&tls.certificate)?, &read(&tls.key)?);
+            let acceptor = base::tls::acceptor(&read(&tls.certificate)?, &read(&tls.key)?);
             acceptor.map_err(|error| RelayConfigError::File(tls.certificate.clone(), error))
         });
         let webhook = config.webhook.as_ref().map(Webhook::new).transpose()?;

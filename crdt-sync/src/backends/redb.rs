@@ -11,20 +11,20 @@ mod crash;
 mod damage;
 mod delete;
 #[cfg(any(feature = "documents", feature = "relay"))]
-mod export;
+pub(crate) mod export;
 mod fault;
 mod format;
-mod intact;
+pub(crate) mod intact;
 mod key;
 mod look;
 mod migrate;
-mod rescue;
+pub(crate) mod rescue;
 mod runs;
 mod seal;
 mod sum;
 mod tables;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::fmt;
 use std::fs;
@@ -35,15 +35,7 @@ use std::path::{Path, PathBuf};
 use crdt_core::clocks::DotSet;
 use redb::{Builder, Database, ReadableDatabase, ReadableTable as _};
 
-#[cfg(any(feature = "documents", feature = "relay"))]
-pub(crate) use self::export::write_backup;
-#[cfg(feature = "relay")]
-pub(crate) use self::intact::state_of;
 pub use self::rescue::Rescued;
-#[cfg(feature = "relay")]
-pub(crate) use self::rescue::{free_name, intact_state, salvaged};
-#[cfg(all(test, feature = "relay"))]
-pub(crate) use self::tests::{AnyBatch, meta};
 
 use self::fault::{Failure, in_store};
 use self::key::key;

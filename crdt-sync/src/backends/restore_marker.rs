@@ -7,14 +7,11 @@
 mod marker;
 mod memo;
 #[cfg(any(feature = "documents", feature = "relay"))]
-mod witness;
+pub(super) mod witness;
 
 pub(super) use self::marker::Marker;
-pub(super) use self::memo::{Memo, Written};
-#[cfg(any(feature = "documents", feature = "relay"))]
-pub(crate) use self::witness::Witness;
-#[cfg(feature = "relay")]
-pub(crate) use self::witness::forget_memo;
+pub(crate) use self::memo::Memo;
+pub(super) use self::memo::Written;
 use crate::persistence::Loaded;
 
 /// Checks a loaded store, which has `commits` commits, against its memo, and lowers the trust in it accordingly.

@@ -31,8 +31,6 @@ pub(crate) mod observer;
 mod pool;
 pub(crate) mod refusal;
 #[cfg(feature = "relay")]
-mod resident;
-#[cfg(feature = "relay")]
 pub(crate) mod sleep;
 pub(crate) mod store;
 #[cfg(feature = "tracing")]
@@ -139,7 +137,7 @@ struct Machine {
     #[cfg(feature = "relay")]
     idle: Option<sleep::Idle>,
     #[cfg(feature = "relay")]
-    replica: resident::Resident,
+    replica: sleep::Resident,
     #[cfg(not(feature = "relay"))]
     replica: AnyReplica,
 }

@@ -37,6 +37,8 @@ mod log;
 mod nats;
 mod pieces;
 mod read;
+#[cfg(all(feature = "relay", feature = "engine-nats"))]
+mod relay;
 mod repair;
 mod rider;
 mod status;
@@ -149,13 +151,6 @@ impl Riding {
     pub async fn caught_up(&self, within: Duration) -> bool {
         let received = (self.received)();
         tokio::time::timeout(within, self.report.caught_up(&received)).await.is_ok()
-    }
-
-    /// Waits until the node has read the log to its end, or `is_enough` returns true for the status. A relay waits so
-    /// before it serves a document, which could else lack the edits in the log.
-    #[cfg(all(feature = "relay", feature = "engine-nats"))]
-    pub(crate) async fn at_end_or(&self, is_enough: impl Fn(&Status) -> bool) {
-        self.report.at_end_or(is_enough).await;
     }
 
     /// Whether the node has edits that it has not found in the log.

@@ -7,6 +7,7 @@ pub(crate) mod idempotency;
 pub(crate) mod lag;
 pub(crate) mod memory_limit;
 pub(crate) mod metrics;
+pub(crate) mod tls;
 pub(crate) mod token_bucket;
 pub(crate) mod url;
 pub(crate) mod warnings;

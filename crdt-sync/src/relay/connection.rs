@@ -164,7 +164,7 @@ impl Connections {
         let caller = Caller { address, asked, deadline };
         match first {
             // The subprotocol alone does not decide: a proxy or a wrapper of the socket may hide it from the client.
-            Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
+            Ok(first) if caller.asked.has_channels && mux::server::opens_channel(&first) => {
                 when_woken(Box::pin(self.serve_channels(link, first, permit, caller))).await;
             }
             first => Box::pin(self.serve_document(link, first.map(Some), &mut permit, &caller)).await,

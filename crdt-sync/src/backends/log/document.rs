@@ -18,7 +18,7 @@ use crdt_core::clocks::DotSet;
 use super::content::{Content, PIECE_BYTES, Replay};
 use super::entry::Entry;
 use super::{Backend, Done, Locked, Stored, Trust, Write, WriteMetadata, wait};
-use crate::backends::redb::write_backup;
+use crate::backends::redb::export::write_backup;
 use crate::persistence::{Batch, Loaded, LogRecord, Snapshot};
 use crate::platform::watch::Watch;
 use crate::primitives::{Own, ScopeId, StorageError, StorageFault};

@@ -14,7 +14,7 @@ use std::{fs, io};
 
 /// The place of the memo of one store.
 #[derive(Debug)]
-pub(in crate::backends) struct Memo {
+pub(crate) struct Memo {
     link: PathBuf,
 }
 
@@ -49,7 +49,7 @@ impl Written {
 
 impl Memo {
     /// Finds the place for the memo of this store. Returns `None` if the system has no place for memos.
-    pub(in crate::backends) fn of(store: &Path) -> Option<Self> {
+    pub(crate) fn of(store: &Path) -> Option<Self> {
         link_of(store).map(|link| Self { link })
     }
 
@@ -70,7 +70,7 @@ impl Memo {
     }
 
     /// Removes the memo, so that nothing vouches for the store.
-    pub(in crate::backends) fn forget(&self) {
+    pub(crate) fn forget(&self) {
         let _ = fs::remove_file(&self.link);
     }
 }

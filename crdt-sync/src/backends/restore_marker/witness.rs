@@ -67,9 +67,3 @@ impl Witness {
         Ok(())
     }
 }
-
-/// Removes the memo of a store, as a restart of the computer does.
-#[cfg(feature = "relay")]
-pub(crate) fn forget_memo(store: &Path) {
-    Memo::of(store).iter().for_each(Memo::forget);
-}

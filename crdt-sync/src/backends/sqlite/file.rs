@@ -18,7 +18,7 @@ use super::tables::Tables;
 use crate::backends::files::{Unnamed, remove_if_there};
 use crate::backends::log::Stored;
 use crate::backends::permissions::{create_like, create_private, folder_of, open_no_link};
-use crate::backends::restore_marker::Witness;
+use crate::backends::restore_marker::witness::Witness;
 use crate::primitives::StorageFault;
 
 const APPLICATION: i32 = i32::from_be_bytes(*b"crdt");

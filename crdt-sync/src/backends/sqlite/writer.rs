@@ -20,7 +20,7 @@ use super::tables::{Tables, Tails};
 use super::{Host, file, vacuum};
 use crate::backends::log::pace::Pace;
 use crate::backends::log::{Done, Locked, Stored, Trust, WriteMetadata};
-use crate::backends::restore_marker::Witness;
+use crate::backends::restore_marker::witness::Witness;
 use crate::platform::random::random;
 use crate::platform::watch::Watch;
 use crate::primitives::{ScopeId, StorageFault};

@@ -44,7 +44,7 @@ impl Drop for Answering {
 
 /// Whoever waits for an answer, by its call.
 pub(crate) struct Calls {
-    waiting: BTreeMap<Call, Arc<Watch<Option<Outcome>>>>,
+    pub(super) waiting: BTreeMap<Call, Arc<Watch<Option<Outcome>>>>,
     dropped: (Sender<Call>, Receiver<Call>),
 }
 
@@ -66,12 +66,6 @@ impl Calls {
             #[cfg(feature = "metrics")]
             asked: std::time::Instant::now(),
         }
-    }
-
-    /// Returns whether no call waits for an answer. Only then may a relay drop the replica's data from memory.
-    #[cfg(feature = "relay")]
-    pub(super) fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
     }
 
     /// A call that has no answer, and for which nobody waits any more.

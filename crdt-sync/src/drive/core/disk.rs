@@ -6,6 +6,9 @@
 //! A *batch* is one write of the replica, and its *ticket* numbers it. An *errand* is any other closure that needs the
 //! store. A *sleeping* replica has dropped its data from memory, and loads it again on demand.
 
+#[cfg(feature = "relay")]
+mod relay;
+
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -127,12 +130,6 @@ impl Disk {
         });
     }
 
-    /// Returns about how many bytes the store was given since it was opened, as `Task::len` estimates them.
-    #[cfg(feature = "relay")]
-    pub(crate) fn bytes_written(&self) -> u64 {
-        self.waiting.read(|waiting| waiting.bytes_written)
-    }
-
     pub(crate) fn run(&self, errand: Errand) {
         self.push(Task::Run(errand));
     }
@@ -154,12 +151,6 @@ impl Disk {
     /// stopped. So a slow disk slows the peers down instead of filling memory.
     fn has_room(waiting: &Waiting, bytes_max: usize) -> Option<()> {
         (waiting.bytes <= bytes_max && !waiting.are_links_paused || waiting.stopped).then_some(())
-    }
-
-    /// Stops or resumes the readers of all links, while a sleeping replica waits for its data.
-    #[cfg(feature = "relay")]
-    pub(super) fn pause_links(&self, are_paused: bool) {
-        self.waiting.update(|waiting| waiting.are_links_paused = are_paused);
     }
 
     /// Waits until links may read on; see [`has_room`](Self::has_room).

@@ -24,7 +24,7 @@ pub(crate) struct Signal {
 pub(super) struct Followers {
     by_path: BTreeMap<Vec<Value>, Vec<Weak<Signal>>>,
     /// The number of signals in the index, dropped ones included.
-    indexed: usize,
+    pub(super) indexed: usize,
     /// Each signal holds a clone. It cannot remove itself, as its thread may hold the node's lock when it is dropped.
     alive: Arc<()>,
 }
@@ -46,12 +46,6 @@ impl Followers {
             let below = later.take_while(|(followed, _)| followed.starts_with(&path)).map(|(_, signals)| signals);
             at_or_above.chain(below).flatten().for_each(wake);
         }
-    }
-
-    /// Returns whether the index has no follower. Only then may a relay drop the replica's data from memory.
-    #[cfg(feature = "relay")]
-    pub(super) fn is_empty(&self) -> bool {
-        self.indexed == 0
     }
 
     /// Wakes every follower, so that it notices that the node has ended.

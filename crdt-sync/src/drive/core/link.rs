@@ -2,6 +2,9 @@
 //!
 //! To *close* a link lets the queued frames leave. To *cut* it drops them.
 
+#[cfg(feature = "relay")]
+mod relay;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -35,11 +38,6 @@ impl Outgoing {
         Self { queue: Arc::new(Watch::default()) }
     }
 
-    #[cfg(feature = "relay")]
-    pub(crate) fn observe(&self, observer: Arc<dyn QueueObserver>) {
-        self.queue.update(|queue| queue.observer = Some(observer));
-    }
-
     /// Queues a frame, wakes the writer, and returns how many bytes wait now. Above `bytes_max` the link is cut. The
     /// replica holds back what it can long before that, so a peer for which this much piles up does not read at all.
     pub(crate) fn push(&self, frame: Vec<u8>, bytes_max: usize) -> usize {
@@ -57,13 +55,6 @@ impl Outgoing {
         if self.queue.read(|queue| queue.closed || !queue.frames.is_empty()) {
             self.queue.update(|_| ());
         }
-    }
-
-    /// Frees the spare capacity of the queue. A relay calls it when it drops an idle document from memory, whose links
-    /// then send little.
-    #[cfg(feature = "relay")]
-    pub(super) fn shrink(&self) {
-        self.queue.update(|queue| queue.frames.shrink_to_fit());
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -11,6 +11,7 @@
 //! call of the replica under the node's lock. To *hold* a replica is to keep it from sleeping. *Observers* are higher
 //! layers, such as presence, and *followers* watch one path of the data.
 
+mod resident;
 #[cfg(test)]
 mod tests;
 
@@ -20,10 +21,10 @@ use std::time::Duration;
 
 use tokio::sync::OwnedSemaphorePermit;
 
+pub(super) use self::resident::Resident;
 use super::any::AnyReplica;
 use super::disk::Task;
 use super::lock::Locked;
-use super::resident::Resident;
 use super::{Driver, Machine, aside};
 use crate::persistence::Loaded;
 use crate::primitives::{NodeError, Now, Steady};
@@ -344,7 +345,7 @@ impl Driver {
     /// Drops the replica's data from memory, and has the store compacted. Returns false if something still needs the
     /// data: a call, a follower, a holder of [`Awake`], or the replica's own unfinished work.
     fn try_to_sleep(&self, machine: &mut Machine, now: Now) -> bool {
-        if !machine.calls.is_empty() || !machine.followers.is_empty() || self.is_closed() {
+        if !machine.calls.waiting.is_empty() || machine.followers.indexed > 0 || self.is_closed() {
             return false;
         }
         // The version identifies the present state, so that the data can be checked when it is loaded again.

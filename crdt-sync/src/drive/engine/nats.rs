@@ -51,7 +51,7 @@ pub struct Nats {
     api: String,
     copies: u8,
     max_bytes: Option<u64>,
-    buffers: Buffers,
+    pub(super) buffers: Buffers,
 }
 
 impl Nats {
@@ -120,12 +120,6 @@ impl Nats {
     #[must_use]
     pub fn copies(self, copies: u8) -> Self {
         Self { copies, ..self }
-    }
-
-    /// Charges the messages that were pulled and not yet merged to the memory budget `buffers`.
-    #[cfg(feature = "relay")]
-    pub(crate) fn counting_in(self, buffers: Buffers) -> Self {
-        Self { buffers, ..self }
     }
 
     /// The client, while it is connected. It would otherwise queue all requests until it has reconnected.

@@ -57,14 +57,14 @@ pub(super) enum Count {
 #[derive(Clone)]
 pub(super) struct Report {
     pub(super) scope: ScopeId,
-    state: Arc<Watch<State>>,
+    pub(super) state: Arc<Watch<State>>,
 }
 
 #[derive(Default)]
-struct State {
-    status: Status,
+pub(super) struct State {
+    pub(super) status: Status,
     logged: DotSet,
-    is_at_end: bool,
+    pub(super) is_at_end: bool,
     behind_since: Option<Instant>,
     /// Whether the node has connected since the last error.
     has_recovered: bool,
@@ -88,12 +88,6 @@ impl Report {
 
     pub(super) async fn caught_up(&self, dots: &DotSet) {
         self.state.when(|state| (state.is_at_end && dots.is_subset(&state.logged)).then_some(())).await;
-    }
-
-    /// Waits until the node is at the end of the log, or `is_enough` holds.
-    #[cfg(all(feature = "relay", feature = "engine-nats"))]
-    pub(super) async fn at_end_or(&self, is_enough: impl Fn(&Status) -> bool) {
-        self.state.when(move |state| (state.is_at_end || is_enough(&state.status)).then_some(())).await;
     }
 
     /// Records that the node has read a page, and so is connected. `logged` are the dots that it has found in the log

@@ -25,8 +25,6 @@ use tokio_util::codec::{Decoder, Encoder, Framed};
 pub use members::{Member, MemberEvent, MemberEvents, Members, Membership, join};
 #[cfg(feature = "tls")]
 pub use tls::Tls;
-#[cfg(feature = "relay")]
-pub(crate) use tls::server as server_tls;
 
 use self::turn::Turn;
 use super::backoff::Backoff;

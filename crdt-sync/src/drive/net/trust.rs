@@ -25,12 +25,6 @@ pub(crate) enum Authorities {
 }
 
 impl Authorities {
-    /// The certificates in this file, or else the authorities of the system.
-    #[cfg(feature = "relay")]
-    pub(crate) fn of(file: Option<&std::path::Path>) -> Self {
-        file.map_or(Self::System, |file| Self::File(file.to_owned()))
-    }
-
     /// Loads the certificates. Fails if there is none.
     pub(crate) fn roots(&self) -> io::Result<Arc<RootCertStore>> {
         match self {

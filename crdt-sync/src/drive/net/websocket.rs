@@ -262,7 +262,7 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
         while !core.is_closed() {
             backoff.begin();
             // In a box, so that a link does not keep the memory of its handshake.
-            let opened = Box::pin(open_with(&route, &*greeting, &core.limits, was_reached)).await;
+            let opened = Box::pin(open(&route, &*greeting, &core.limits, was_reached)).await;
             was_reached = opened.is_ok();
 
             let ended = match opened {
@@ -299,17 +299,16 @@ async fn run_dialled(core: &Arc<Driver>, link: Link, greeting: &dyn Greeting) ->
     run_link(core, link, options).await
 }
 
-/// Opens a link, and shows the token.
-#[cfg(feature = "relay")]
-pub(crate) async fn open(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> io::Result<Link> {
-    open_with(route, greeting, limits, false).await
-}
-
 /// Opens a link, and sends the token as its first message.
 ///
 /// If the server `was_reached` last time, the token is fetched during the handshake. During an outage it is fetched
 /// afterwards, so that each failed attempt does not cost the application a request.
-async fn open_with(route: &Route, greeting: &dyn Greeting, limits: &Limits, was_reached: bool) -> io::Result<Link> {
+pub(crate) async fn open(
+    route: &Route,
+    greeting: &dyn Greeting,
+    limits: &Limits,
+    was_reached: bool,
+) -> io::Result<Link> {
     let socket = handshake(route, greeting, limits);
     let token = fetch_token(greeting);
     let (mut socket, token) = if was_reached { try_join(socket, token).await? } else { (socket.await?, token.await?) };

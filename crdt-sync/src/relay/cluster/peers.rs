@@ -124,7 +124,8 @@ impl Peers {
             self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
         let (route, mut greeting) = self.route_to(&peer, ScopeId::from_bytes([0; 16]), why);
         greeting.subject = subject.to_owned();
-        websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
+        let was_reached = false;
+        websocket::open(&route, &greeting, limits, was_reached).await.inspect_err(|error| {
             if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
                 greeting.failed(error);
             }

@@ -19,7 +19,7 @@ use super::sqlite::file;
 use super::sqlite::tables::Tables;
 use crate::backends::files::Unnamed;
 use crate::backends::redb::RedbStorage;
-use crate::backends::redb::free_name;
+use crate::backends::redb::rescue::free_name;
 use crate::persistence::Loaded;
 use crate::primitives::{ScopeId, StorageError, StorageFault};
 use crate::relay::config::RelayConfig;

@@ -14,7 +14,7 @@ use super::{Backend, Trust, WriteMetadata, wait};
 use crate::backends::files::{Unnamed, remove_if_there, sync_folder_of};
 use crate::backends::permissions::create_folder;
 use crate::backends::redb::RedbStorage;
-use crate::backends::restore_marker::forget_memo;
+use crate::backends::restore_marker::Memo;
 use crate::primitives::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";
@@ -130,5 +130,12 @@ impl Files {
     /// Deletes what a migration has left.
     pub(crate) fn delete_remains(&self) -> io::Result<()> {
         [&self.store, &self.claims, &self.migrated].into_iter().try_for_each(|path| remove_if_there(path))
+    }
+}
+
+/// Removes the memo of a store, as a restart of the computer does.
+pub(super) fn forget_memo(store: &Path) {
+    if let Some(memo) = Memo::of(store) {
+        memo.forget();
     }
 }

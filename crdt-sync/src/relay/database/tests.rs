@@ -18,12 +18,13 @@ use super::repository::{Repository, Store};
 use super::sqlite::file;
 use super::sqlite::tables::Tables;
 use super::{Trust, wait};
-use crate::backends::redb::{AnyBatch, RedbStorage, meta};
-use crate::backends::restore_marker::forget_memo;
+use crate::backends::redb::RedbStorage;
+use crate::backends::redb::tests::{AnyBatch, meta};
 use crate::drive::core::disk::Store as _;
 use crate::persistence::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
 use crate::primitives::{Own, ScopeId, StorageError, StorageFault};
 use crate::relay::config::RelayConfig;
+use crate::relay::database::files::forget_memo;
 
 struct Folder(tempfile::TempDir);
 

@@ -36,7 +36,7 @@ pub(crate) struct Hosts {
 }
 
 pub(crate) struct Session {
-    client: Client,
+    pub(crate) client: Client,
     /// Is set when the server stops waiting for its standby. It then warns, and still reports success.
     unreplicated: Arc<AtomicBool>,
 }
@@ -118,17 +118,6 @@ impl Session {
         let (begun, rows, committed) =
             tokio::join!(client.batch_execute(&begin), client.query_typed(sql, values), client.batch_execute("commit"));
         begun.and(rows).and_then(|rows| committed.map(|()| rows))
-    }
-
-    #[cfg(feature = "relay")]
-    pub(crate) fn is_closed(&self) -> bool {
-        self.client.is_closed()
-    }
-
-    /// Whether the server answers an empty statement.
-    #[cfg(feature = "relay")]
-    pub(crate) async fn answers(&self) -> bool {
-        self.client.batch_execute("").await.is_ok()
     }
 
     /// Fails if a write of this session may be missing at a synchronous standby.

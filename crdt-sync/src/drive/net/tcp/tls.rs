@@ -79,17 +79,3 @@ impl Tls {
 pub(super) fn certificate_of(chain: Option<&[CertificateDer<'_>]>) -> Option<Vec<u8>> {
     chain?.first().map(|certificate| certificate.as_ref().to_vec())
 }
-
-/// Builds the TLS acceptor of a relay from a certificate chain and a key in PEM. It asks clients for no certificate, as
-/// browsers have none.
-#[cfg(feature = "relay")]
-pub(crate) fn server(certificate: &str, key: &str) -> io::Result<TlsAcceptor> {
-    let key = private_key(key.as_bytes())?;
-    let config = ServerConfig::builder_with_provider(crypto::provider())
-        .with_safe_default_protocol_versions()
-        .map_err(invalid)?
-        .with_no_client_auth()
-        .with_single_cert(certificates(certificate.as_bytes())?, key)
-        .map_err(invalid)?;
-    Ok(TlsAcceptor::from(Arc::new(config)))
-}

@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use super::mux::Label;
 use super::route::Route;
 use super::{Greeting, SharedSocket};
+use crate::drive::net::buffers::Buffers;
 use crate::primitives::PeerId;
 
 /// The URL and credentials of a WebSocket server, such as a relay. Pass it to [`connect_to`](super::connect_to).
@@ -48,7 +49,7 @@ impl Endpoint {
         route.address()?;
         Ok(Self {
             route,
-            socket: Arc::default(),
+            socket: SharedSocket::counting_in(&Buffers::default()),
             document: None,
             token: None,
             on_error: Arc::new(|_| ()),
@@ -80,7 +81,7 @@ impl Endpoint {
             return Err(trust::invalid("only a wss:// URL is checked against certificates"));
         }
         self.route.authorities = trust::Authorities::Given(trust::roots(pem)?);
-        self.socket = Arc::default();
+        self.socket = SharedSocket::counting_in(&Buffers::default());
         Ok(self)
     }
 

@@ -13,9 +13,9 @@ mod channel;
 mod flight;
 mod lane;
 mod packet;
+#[cfg(feature = "relay")]
+pub(crate) mod server;
 mod switch;
-#[cfg(all(test, feature = "relay"))]
-mod tests;
 mod watchdog;
 
 use std::future::poll_fn;
@@ -26,13 +26,11 @@ use std::task::Poll;
 use futures_util::task::AtomicWaker;
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _, stream};
 use tokio::time::{sleep, timeout};
-use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
 pub(crate) use packet::Label;
-#[cfg(feature = "relay")]
-pub(crate) use packet::opens_channel;
 
 use self::channel::Channel;
 use self::lane::End;
@@ -65,21 +63,7 @@ impl Drop for Running {
 impl Mux {
     /// Makes the end that opens channels. Their incoming messages count in `buffers`.
     pub(super) fn client(buffers: Buffers) -> Arc<Self> {
-        Arc::new(Self { switch: Mutex::new(Switch::client(buffers)), ..Self::default() })
-    }
-
-    /// Makes the end that accepts channels. Their incoming messages count in `buffers`.
-    #[cfg(feature = "relay")]
-    pub(crate) fn server(buffers: Buffers) -> Arc<Self> {
-        Arc::new(Self { switch: Mutex::new(Switch::server(buffers)), ..Self::default() })
-    }
-
-    /// The next channel that the client opens.
-    #[cfg(feature = "relay")]
-    pub(crate) async fn accept(self: &Arc<Self>) -> (Channel, Label) {
-        self.until(&self.acceptor, Switch::has_unaccepted).await;
-        let (number, label) = self.update(Switch::accept).expect("only one task accepts");
-        (Channel::new(self, number), label)
+        Arc::new(Self { switch: Mutex::new(Switch::new(Role::Client, buffers)), ..Self::default() })
     }
 
     /// Returns `None` if the socket has ended.

@@ -20,7 +20,6 @@ use crate::primitives::Limits;
 const OFFER: &str = "crdt.v1,crdt.mux.v1";
 
 /// The socket is dialled for the first link, and closed with the last.
-#[derive(Default)]
 pub(crate) struct SharedSocket {
     /// When the last attempt to dial has ended, and how. It is locked while one caller dials.
     last: Mutex<Option<(Instant, Dialled)>>,
@@ -37,7 +36,6 @@ enum Dialled {
 
 impl SharedSocket {
     /// Makes a socket that is not dialled yet, and whose incoming messages count in `buffers`.
-    #[cfg(feature = "relay")]
     pub(crate) fn counting_in(buffers: &Buffers) -> Arc<Self> {
         Arc::new(Self { last: Mutex::default(), buffers: buffers.clone() })
     }

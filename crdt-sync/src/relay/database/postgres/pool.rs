@@ -12,7 +12,8 @@ use tokio_postgres::Row;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::{FromSql, ToSql, Type};
 
-use crate::drive::net::postgres::{Hosts, Session, Tls, explain};
+use crate::drive::net::postgres::tls::Tls;
+use crate::drive::net::postgres::{Hosts, Session, explain};
 use crate::primitives::StorageFault;
 use crate::relay::database::{Stored, wait};
 
@@ -67,9 +68,10 @@ impl Manager for Dialer {
 
     async fn recycle(&self, session: &mut Session, metrics: &Metrics) -> RecycleResult<String> {
         let idle = metrics.last_used();
-        let is_usable = !session.is_closed()
+        let answers = async { session.client.batch_execute("").await.is_ok() };
+        let is_usable = !session.client.is_closed()
             && idle < REPLACE_AFTER
-            && (idle < PROBE_AFTER || timeout(PROBE_WITHIN, session.answers()).await.unwrap_or(false));
+            && (idle < PROBE_AFTER || timeout(PROBE_WITHIN, answers).await.unwrap_or(false));
         if is_usable { Ok(()) } else { Err(RecycleError::message("closed")) }
     }
 }

@@ -4,7 +4,7 @@ use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
 
 // No frame begins with one of these.
-const OPEN: u8 = 128;
+pub(super) const OPEN: u8 = 128;
 const PART: u8 = 129;
 const BINARY: u8 = 130;
 const TEXT: u8 = 131;
@@ -42,12 +42,6 @@ pub(crate) struct Label {
     pub(crate) name: String,
     /// Why a relay comes, in a word. Clients leave it empty.
     pub(crate) purpose: String,
-}
-
-/// Whether the first message of a socket makes it a shared one.
-#[cfg(feature = "relay")]
-pub(crate) fn opens_channel(message: &Message) -> bool {
-    matches!(message, Message::Binary(bytes) if bytes.first() == Some(&OPEN))
 }
 
 impl Packet {

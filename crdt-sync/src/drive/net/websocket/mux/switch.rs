@@ -5,7 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
 
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role};
 
 use super::flight::Flight;
 use super::lane::{End, Lane};
@@ -28,7 +28,7 @@ pub(super) struct Switch {
     newest: u32,
     lanes: HashMap<u32, Lane>,
     /// The channels that a client has opened, and that the server has not taken up yet.
-    unaccepted: VecDeque<(u32, Label)>,
+    pub(super) unaccepted: VecDeque<(u32, Label)>,
     /// Packets that need no turn.
     control: Vec<Message>,
     /// The channels that wait for their turn.
@@ -39,18 +39,8 @@ pub(super) struct Switch {
 }
 
 impl Switch {
-    pub(super) fn client(buffers: Buffers) -> Self {
-        Self { buffers, ..Self::default() }
-    }
-
-    #[cfg(feature = "relay")]
-    pub(super) fn server(buffers: Buffers) -> Self {
-        Self { is_server: true, buffers, ..Self::default() }
-    }
-
-    #[cfg(feature = "relay")]
-    pub(super) fn accept(&mut self) -> Option<(u32, Label)> {
-        self.unaccepted.pop_front()
+    pub(super) fn new(role: Role, buffers: Buffers) -> Self {
+        Self { is_server: role == Role::Server, buffers, ..Self::default() }
     }
 
     /// Opens a channel under the next number, and queues the packet that announces it. Returns `None` if the socket is

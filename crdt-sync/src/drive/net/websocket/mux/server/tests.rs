@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering::SeqCst;
 use futures_util::FutureExt as _;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::packet::{Packet, Piece};
-use super::*;
+use super::super::packet::{Packet, Piece};
+use super::super::*;
 use crate::drive::net::buffers::testing::{Bounded, NO_ROOM};
 
 /// A channel, with the lengths of the messages that were sent on it and not read, and of the one that is being sent.

@@ -7,14 +7,14 @@ use std::ops::{Deref, DerefMut};
 
 use crdt_core::ReplicaId;
 
-use super::any::AnyReplica;
+use crate::drive::core::any::AnyReplica;
 use crate::model::Erased;
 use crate::primitives::{FrameError, Now, PeerId};
 use crate::replica::Sleeping;
 
 /// The replica in either state. `Driver::lock` wakes it, so its callers can treat it as a replica. After
 /// `Driver::lock_without_waking`, only the methods here may be called.
-pub(super) enum Resident {
+pub(in crate::drive::core) enum Resident {
     Awake(Box<AnyReplica>),
     Asleep(Box<Sleeping<Erased>>),
     /// For the moment in which its parts move from one to the other.
@@ -49,11 +49,11 @@ impl DerefMut for Resident {
 
 impl Resident {
     #[inline]
-    pub(super) fn is_asleep(&self) -> bool {
+    pub(in crate::drive::core) fn is_asleep(&self) -> bool {
         matches!(self, Self::Asleep(_))
     }
 
-    pub(super) fn id(&self) -> ReplicaId {
+    pub(in crate::drive::core) fn id(&self) -> ReplicaId {
         match self {
             Self::Asleep(sleeping) => sleeping.id(),
             awake => AnyReplica::id(awake),
@@ -61,7 +61,7 @@ impl Resident {
     }
 
     /// Counts the new records that have come from a peer.
-    pub(super) fn records_from(&self, peer: PeerId) -> u64 {
+    pub(in crate::drive::core) fn records_from(&self, peer: PeerId) -> u64 {
         match self {
             Self::Asleep(sleeping) => sleeping.records_from(peer),
             awake => AnyReplica::records_from(awake, peer),
@@ -69,14 +69,19 @@ impl Resident {
     }
 
     /// Handles a frame from a peer. A sleeping replica defers one that needs its data, and so returns no error.
-    pub(super) fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError> {
+    pub(in crate::drive::core) fn handle_message(
+        &mut self,
+        from: PeerId,
+        frame: &[u8],
+        now: Now,
+    ) -> Result<(), FrameError> {
         let Self::Asleep(sleeping) = self else { return AnyReplica::handle_message(self, from, frame, now) };
         sleeping.handle_message(from, frame, now);
         Ok(())
     }
 
     /// Notes that a frame is still arriving. A sleeping replica runs no repair that could time out.
-    pub(super) fn note_receiving(&mut self, from: PeerId, now: Now) {
+    pub(in crate::drive::core) fn note_receiving(&mut self, from: PeerId, now: Now) {
         if !self.is_asleep() {
             AnyReplica::note_receiving(self, from, now);
         }
@@ -84,18 +89,18 @@ impl Resident {
 
     /// Returns whether a link was closed on a stranger. A sleeping replica is in no group.
     #[cfg(feature = "foca")]
-    pub(super) fn has_turned_away(&self, link: PeerId) -> bool {
+    pub(in crate::drive::core) fn has_turned_away(&self, link: PeerId) -> bool {
         !self.is_asleep() && AnyReplica::has_turned_away(self, link)
     }
 
-    pub(super) fn handle_timeout(&mut self, now: Now) {
+    pub(in crate::drive::core) fn handle_timeout(&mut self, now: Now) {
         match self {
             Self::Asleep(sleeping) => sleeping.handle_timeout(now),
             awake => AnyReplica::handle_timeout(awake, now),
         }
     }
 
-    pub(super) fn peer_down(&mut self, peer: PeerId, now: Now) {
+    pub(in crate::drive::core) fn peer_down(&mut self, peer: PeerId, now: Now) {
         match self {
             Self::Asleep(sleeping) => sleeping.peer_down(peer),
             awake => AnyReplica::peer_down(awake, peer, now),
@@ -103,11 +108,11 @@ impl Resident {
     }
 
     /// Returns whether gossip from one link goes on by another. A replica that can sleep is in no group.
-    pub(super) fn forwards_gossip(&self, from: PeerId, to: PeerId) -> bool {
+    pub(in crate::drive::core) fn forwards_gossip(&self, from: PeerId, to: PeerId) -> bool {
         self.is_asleep() || AnyReplica::forwards_gossip(self, from, to)
     }
 
-    pub(super) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
+    pub(in crate::drive::core) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
         match self {
             Self::Asleep(sleeping) => sleeping.gossip(peer, bytes),
             awake => AnyReplica::gossip(awake, peer, bytes),
@@ -115,7 +120,7 @@ impl Resident {
     }
 
     /// Sets the limits on the document's stored bytes and on its memory.
-    pub(super) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
+    pub(in crate::drive::core) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
         match self {
             Self::Asleep(sleeping) => sleeping.set_quota(bytes_max, memory_max),
             awake => {
@@ -126,7 +131,7 @@ impl Resident {
     }
 
     /// Reports how many bytes wait to be sent to a peer.
-    pub(super) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
+    pub(in crate::drive::core) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         match self {
             Self::Asleep(sleeping) => sleeping.set_backlog(peer, bytes),
             awake => AnyReplica::set_backlog(awake, peer, bytes),

@@ -1,0 +1,15 @@
+//! What only a relay asks of the queue to a store.
+
+use super::Disk;
+
+impl Disk {
+    /// Returns about how many bytes the store was given since it was opened, as `Task::len` estimates them.
+    pub(crate) fn bytes_written(&self) -> u64 {
+        self.waiting.read(|waiting| waiting.bytes_written)
+    }
+
+    /// Stops or resumes the readers of all links, while a sleeping replica waits for its data.
+    pub(in crate::drive::core) fn pause_links(&self, are_paused: bool) {
+        self.waiting.update(|waiting| waiting.are_links_paused = are_paused);
+    }
+}
