@@ -9,7 +9,7 @@
 //! presence, and *followers* watch one path of the data.
 
 pub(crate) mod any;
-#[cfg(feature = "relay")]
+#[cfg_attr(not(feature = "relay"), path = "core/without_relay/aside.rs")]
 pub(crate) mod aside;
 pub(crate) mod calls;
 mod clock;
@@ -30,7 +30,7 @@ mod meter;
 pub(crate) mod observer;
 mod pool;
 pub(crate) mod refusal;
-#[cfg(feature = "relay")]
+#[cfg_attr(not(feature = "relay"), path = "core/without_relay/sleep.rs")]
 pub(crate) mod sleep;
 pub(crate) mod store;
 #[cfg(feature = "tracing")]
@@ -134,12 +134,8 @@ struct Machine {
     #[cfg(feature = "tracing")]
     logged_stats: crate::wire::Stats,
     /// `None` unless it may sleep.
-    #[cfg(feature = "relay")]
     idle: Option<sleep::Idle>,
-    #[cfg(feature = "relay")]
     replica: sleep::Resident,
-    #[cfg(not(feature = "relay"))]
-    replica: AnyReplica,
 }
 
 impl Driver {
@@ -156,12 +152,8 @@ impl Driver {
             started,
             limits: replica.config().limits.clone(),
             machine: Mutex::new(Machine {
-                #[cfg(feature = "relay")]
                 idle: None,
-                #[cfg(feature = "relay")]
-                replica: replica.into(),
-                #[cfg(not(feature = "relay"))]
-                replica,
+                replica: sleep::resident(replica),
                 links: BTreeMap::new(),
                 turns,
                 remote_ids: BTreeMap::new(),
@@ -242,9 +234,7 @@ impl Driver {
 
     /// Hands on all output of the replica, wakes those who wait for it, and sets the timer to the earliest deadline.
     fn drain(&self, machine: &mut Machine) {
-        // `drain_asleep` returns false if it has woken the replica. Then go on with the replica's output below.
-        #[cfg(feature = "relay")]
-        if machine.replica.is_asleep() && self.drain_asleep(machine) {
+        if self.drain_if_asleep(machine) {
             return;
         }
 
@@ -297,7 +287,6 @@ impl Driver {
             machine.meter.report(&machine.replica, machine.links.len(), health, now);
             due.into_iter().chain(machine.meter.due()).min()
         };
-        #[cfg(feature = "relay")]
         let due = due.into_iter().chain(self.sleep_due(machine)).min();
         self.set_clock(&mut machine.clock, due);
     }

@@ -58,8 +58,8 @@ pub use self::nats::Nats;
 use self::rider::Rider;
 use self::status::Report;
 pub use self::status::Status;
-use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
+use crate::drive::core::{Data, aside};
 use crate::drive::net::buffers::Buffers;
 use crate::drive::net::hint::{AnyHint, HintError};
 use crate::drive::net::tcp::Service;
@@ -93,8 +93,7 @@ pub(crate) fn start(
     let report = Report::new(core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, engine, ride, buffers, report.clone()).run();
     // The task calls its node directly, which can take long. That must not hold up a relay's other tasks.
-    #[cfg(feature = "relay")]
-    let riding = crate::drive::core::aside::task(riding);
+    let riding = aside::task(riding);
     let core = Arc::clone(core);
     let received = Box::new(move || core.read(|replica| replica.received().clone()));
     Ok(Riding { report, received, _task: Service::spawn(riding) })

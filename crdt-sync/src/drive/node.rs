@@ -81,7 +81,6 @@ pub struct Node<S: Data> {
     pub(crate) core: Arc<Shared>,
     threads: Arc<Threads>,
     /// The handles of a relay's guests keep their document awake.
-    #[cfg(feature = "relay")]
     pub(crate) awake: Option<crate::drive::core::sleep::Awake>,
     data: PhantomData<fn() -> S>,
 }
@@ -95,7 +94,6 @@ impl<S: Data> Clone for Node<S> {
         Self {
             core: Arc::clone(&self.core),
             threads: Arc::clone(&self.threads),
-            #[cfg(feature = "relay")]
             awake: self.awake.clone(),
             data: PhantomData,
         }

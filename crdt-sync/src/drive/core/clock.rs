@@ -61,7 +61,6 @@ impl Driver {
             }
             machine.replica.handle_timeout(now);
             machine.speak(now.steady);
-            #[cfg(feature = "relay")]
             self.sleep_if_due(machine, now);
         });
     }

@@ -55,14 +55,15 @@ impl<T: Storage + Send> Store for Plain<T> {
     }
 }
 
+/// Runs on the store once the commits before it have begun.
+type Work = Box<dyn FnOnce(&mut dyn Store) + Send>;
+
 /// What the store is asked to do.
 pub(crate) enum Task {
     Commit(Box<Persist>),
     Fetch(Fetch),
     /// Anything else that wants the store for itself, such as a backup.
-    Run(Errand),
-    #[cfg(feature = "relay")]
-    CompactIdle,
+    Run(Work),
 }
 
 /// What it has done.
@@ -131,7 +132,7 @@ impl Disk {
     }
 
     pub(crate) fn run(&self, errand: Errand) {
-        self.push(Task::Run(errand));
+        self.push(Task::Run(Box::new(|store| errand(store.settled()))));
     }
 
     /// Refuses further tasks, and has a thread drop the store once it has run those that wait.
@@ -265,12 +266,7 @@ fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
             }
             Task::Run(run) => {
                 flush(storage, &mut batches, newest.take(), report);
-                run(storage.settled());
-            }
-            #[cfg(feature = "relay")]
-            Task::CompactIdle => {
-                flush(storage, &mut batches, newest.take(), report);
-                storage.compact_idle();
+                run(storage);
             }
         }
     }

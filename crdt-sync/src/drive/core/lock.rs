@@ -7,7 +7,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{MutexGuard, PoisonError};
 
-use super::{Driver, Machine};
+use super::{Driver, Machine, aside};
 
 /// The machine, for as long as this thread holds its lock.
 pub(super) struct Locked<'c> {
@@ -51,12 +51,7 @@ impl Driver {
     /// Takes the lock. If the replica sleeps, it blocks until that has loaded its data.
     #[inline]
     pub(super) fn lock(&self) -> Locked<'_> {
-        let machine = self.lock_without_waking();
-        #[cfg(feature = "relay")]
-        if machine.replica.is_asleep() {
-            return self.wait_awake(machine);
-        }
-        machine
+        self.ensure_awake(self.lock_without_waking())
     }
 
     /// Takes the lock, and leaves a sleeping replica asleep.
@@ -72,11 +67,7 @@ impl Driver {
             "a closure that a node runs (of `edit`, `try_edit` or `read`) has called the same node: call it before or after"
         );
         // In a relay, a long wait first hands this thread's other async tasks to another thread.
-        let locked = cfg_select! {
-            feature = "relay" => super::aside::lock(&self.machine),
-            _ => self.machine.lock(),
-        };
-        let machine = locked.unwrap_or_else(PoisonError::into_inner);
+        let machine = aside::lock(&self.machine).unwrap_or_else(PoisonError::into_inner);
         self.holder.store(here, Ordering::Relaxed);
         Locked { machine, holder: &self.holder }
     }

@@ -21,13 +21,12 @@ use std::time::Duration;
 
 use tokio::sync::OwnedSemaphorePermit;
 
-pub(super) use self::resident::Resident;
+pub(super) use self::resident::{Resident, resident};
 use super::any::AnyReplica;
-use super::disk::Task;
 use super::lock::Locked;
 use super::{Driver, Machine, aside};
 use crate::persistence::Loaded;
-use crate::primitives::{NodeError, Now, Steady};
+use crate::primitives::{NodeError, Now, Steady, StorageError};
 
 /// A document that is asked to sleep does so in the first pause of this length.
 const SHORT_PAUSE: Duration = Duration::from_millis(250);
@@ -197,9 +196,15 @@ impl Driver {
         if self.has_failed() { Err(self.end()) } else { Ok(awake) }
     }
 
+    /// Wakes the replica if it sleeps, and blocks until it has its data.
+    #[inline]
+    pub(super) fn ensure_awake<'c>(&'c self, machine: Locked<'c>) -> Locked<'c> {
+        if machine.replica.is_asleep() { self.wait_awake(machine) } else { machine }
+    }
+
     /// Loads the data, and blocks until the replica is awake. It releases the lock while it waits, and returns it held.
     #[cold]
-    pub(super) fn wait_awake<'c>(&'c self, mut machine: Locked<'c>) -> Locked<'c> {
+    fn wait_awake<'c>(&'c self, mut machine: Locked<'c>) -> Locked<'c> {
         loop {
             self.begin_load(&machine);
             // This wakes the replica if the load has ended.
@@ -237,10 +242,21 @@ impl Driver {
         }
     }
 
+    /// Records that the store has failed, so that the next input does not wait for a load from it.
+    pub(super) fn give_up_loading(&self, error: &StorageError) {
+        self.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
+    }
+
+    /// Drains the replica if it sleeps. Returns false if it is awake by now, so that the caller has to drain it.
+    #[inline]
+    pub(super) fn drain_if_asleep(&self, machine: &mut Machine) -> bool {
+        machine.replica.is_asleep() && self.drain_asleep(machine)
+    }
+
     /// Hands on the frames and events of a sleeping replica, sets its timer, and asks the owner for the data if that is
     /// needed. If a load has ended, or the store has failed, it wakes the replica instead. Returns whether it sleeps
     /// on.
-    pub(super) fn drain_asleep(&self, machine: &mut Machine) -> bool {
+    fn drain_asleep(&self, machine: &mut Machine) -> bool {
         let failed = self.durable.read(|durable| durable.failed.clone());
         if let Some(loaded) = failed.map(Err).or_else(|| self.sleep.update(|status| status.loaded.take())) {
             self.wake_with(machine, loaded);
@@ -279,14 +295,14 @@ impl Driver {
         let deferred = match restored {
             Ok(restored) => {
                 let (replica, deferred) = sleeping.wake(restored);
-                machine.replica = replica.into();
+                machine.replica = resident(replica);
                 Some(deferred)
             }
             Err(reason) => {
                 if !self.has_failed() {
                     tracing::error!(me = %sleeping.id(), %reason, "a sleeping document could not be loaded");
                 }
-                machine.replica = sleeping.give_up().into();
+                machine.replica = resident(sleeping.give_up());
                 self.fail(machine, reason);
                 None
             }
@@ -370,7 +386,7 @@ impl Driver {
         machine.replica = Resident::Asleep(Box::new(replica.fall_asleep(version, now)));
         machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.sleeps) = (false, idle.sleeps + 1));
         machine.links.values().for_each(super::link::Outgoing::shrink);
-        self.disk.push(Task::CompactIdle);
+        self.disk.compact_idle();
 
         // This task runs after the compaction, so the observers hear of the sleep only when that has freed its memory.
         let core = self.this.clone();

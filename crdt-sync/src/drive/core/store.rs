@@ -91,11 +91,8 @@ impl Driver {
     /// Passes a result of the store to the replica: a durable ticket, fetched records, or a failure, which ends the
     /// node.
     pub(crate) fn done(&self, done: Done) {
-        // Record a failure before the input. That wakes a sleeping replica, which would otherwise wait for a load from
-        // the failed store.
-        #[cfg(feature = "relay")]
         if let Done::Failed(error) = &done {
-            self.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
+            self.give_up_loading(error);
         }
         self.input(|machine, now| match done {
             Done::Durable(ticket) => machine.replica.durable(ticket, now),

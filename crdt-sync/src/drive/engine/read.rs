@@ -13,10 +13,11 @@ use super::EngineError;
 use super::cursor::Cursor;
 use super::ledger::Ledger;
 use super::pieces::Joined;
-use super::rider::{Progress, Rider, aside};
+use super::rider::{Progress, Rider};
 use super::status::Count;
 use super::wire::{Message, Note};
 use crate::drive::core::any::AnyReplica;
+use crate::drive::core::aside;
 use crate::primitives::{FrameError, Now};
 use crate::wire::ParcelError;
 
@@ -38,7 +39,7 @@ impl Rider {
             self.hint.room().await;
             let mut bytes = 0;
             let mut refused = 0;
-            let turn = aside(|| {
+            let turn = aside::run(|| {
                 self.hint.core.ask(|replica, _, now| {
                     while bytes < TURN_BYTES
                         && let Some((number, message)) = messages.next()

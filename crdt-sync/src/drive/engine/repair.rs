@@ -15,9 +15,10 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::EngineError;
 use super::cursor::Cursor;
 use super::ledger::Ledger;
-use super::rider::{Progress, Rider, aside, in_time};
+use super::rider::{Progress, Rider, in_time};
 use super::status::Count;
 use super::wire::{self, Note};
+use crate::drive::core::aside;
 
 pub(super) struct Repair {
     /// Dots that the node has and the log lacks.
@@ -179,7 +180,7 @@ impl Rider {
     /// A note with all that the node has beyond `base`, once that is durable.
     async fn export(&self, base: &DotSet, replaces: u64) -> Result<Vec<u8>, EngineError> {
         let core = &self.hint.core;
-        let exported = aside(|| {
+        let exported = aside::run(|| {
             core.ask(|replica, _, now| {
                 let base = base.intersection(replica.received());
                 let bytes_max = replica.config().limits.staged_bytes_max;

@@ -241,12 +241,5 @@ fn silent() -> EngineError {
     EngineError::new(format_args!("the engine has not answered for {} seconds", ANSWER_WITHIN.as_secs()))
 }
 
-/// Runs what may take long. In a relay, the other documents go on meanwhile.
-pub(super) fn aside<R>(work: impl FnOnce() -> R) -> R {
-    #[cfg(feature = "relay")]
-    let work = || crate::drive::core::aside::run(work);
-    work()
-}
-
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 const ROOM_PAUSES: [Duration; 3] = [Duration::from_millis(100), Duration::from_millis(400), Duration::from_secs(1)];

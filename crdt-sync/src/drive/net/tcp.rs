@@ -282,7 +282,6 @@ pub(crate) trait Throttle: Sync {
 
     /// Returns the memory of a permit, and keeps its turn. A frame that held memory while it waits for a sleeping document could keep
     /// that from waking.
-    #[cfg(feature = "relay")]
     fn into_turn(_: Self::Permit) -> Option<tokio::sync::OwnedSemaphorePermit> {
         None
     }
@@ -305,7 +304,6 @@ pub(crate) async fn run<T: Throttle>(
     throttle: &T,
 ) -> io::Result<()> {
     // A relay may have dropped an idle document's data from memory. Load it, and keep it until the link is added.
-    #[cfg(feature = "relay")]
     let awake = core.wake_for_link().await;
     let up = core.call(|core| core.link_up(prepare).map(|(peer, link)| (Up { core: Arc::clone(core), peer }, link)));
     let Some((up, link)) = up.await.flatten() else {
@@ -316,7 +314,6 @@ pub(crate) async fn run<T: Throttle>(
         }
         return Ok(());
     };
-    #[cfg(feature = "relay")]
     drop(awake);
 
     let peer = up.peer;
@@ -343,10 +340,7 @@ pub(crate) async fn run<T: Throttle>(
             let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
                 // The replica counts the frames that it refuses, and closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
-                cfg_select! {
-                    feature = "relay" => core.keep_while_deferred(T::into_turn(permit)),
-                    _ => drop(permit),
-                }
+                core.keep_while_deferred(T::into_turn(permit));
                 core.records_from(peer)
             });
 

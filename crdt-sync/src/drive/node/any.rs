@@ -51,13 +51,7 @@ impl AnyNode {
 
     /// Restores the type of the data. `S` must be the type that the node was started with.
     pub(crate) fn typed<S: Data>(self) -> Node<S> {
-        Node {
-            core: self.core,
-            threads: self.threads,
-            #[cfg(feature = "relay")]
-            awake: None,
-            data: PhantomData,
-        }
+        Node { core: self.core, threads: self.threads, awake: None, data: PhantomData }
     }
 
     /// Closes the node, and blocks until its store is closed and free. It calls `closed` before that wait, when the

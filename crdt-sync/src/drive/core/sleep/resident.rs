@@ -23,10 +23,8 @@ pub(in crate::drive::core) enum Resident {
 
 const NOT_AWAKE: &str = "whoever needs the data takes the lock that wakes it";
 
-impl From<AnyReplica> for Resident {
-    fn from(replica: AnyReplica) -> Self {
-        Self::Awake(Box::new(replica))
-    }
+pub(in crate::drive::core) fn resident(replica: AnyReplica) -> Resident {
+    Resident::Awake(Box::new(replica))
 }
 
 impl Deref for Resident {
