@@ -11,7 +11,7 @@ use crdt_sync::relay::{Relay, RelayConfig};
 use crdt_sync::{Config, Level, MemoryStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 
-use super::relay::{Board, until};
+use super::relay::{Board, connect_as, until};
 
 pub(super) const SERVER: &str = "only servers know this";
 pub(super) const LONG: Duration = Duration::from_mins(1);
@@ -121,7 +121,7 @@ async fn a_new_relay_takes_the_vote_of_a_dead_one() {
 
     relays.push(voters.start(3));
     let (operator, _) = voters.client(&[]);
-    let _links = [1, 2, 3].map(|at| websocket::connect_with_token(&operator, voters.addresses[at].clone(), SERVER));
+    let _links = [1, 2, 3].map(|at| connect_as(&operator, &voters.addresses[at], SERVER));
     let [from, to] = [&voters.ids[..3], &voters.ids[1..]].map(|ids| Voters::new(ids.to_vec()).unwrap());
     operator.change_voters(&from, &to, LONG).await.unwrap();
     has_vote(&relays[3].1).await;

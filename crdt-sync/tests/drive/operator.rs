@@ -13,7 +13,7 @@ use futures_util::{SinkExt as _, StreamExt as _};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::admission::{ENTERS, answer};
-use super::relay::{board, certify, closed, closed_after, entered, note, opening, secured, until};
+use super::relay::{board, certify, closed, closed_after, connect_as, entered, note, opening, secured, until};
 use super::rights::{SECRET, hook, sign};
 use super::*;
 
@@ -164,7 +164,7 @@ async fn sigterm_ends_it_in_order() {
     assert!(heard().contains("READY=1"));
 
     let writer = board("board");
-    let _link = websocket::connect_with_token(&writer, program.address.clone(), "sesame");
+    let _link = connect_as(&writer, &program.address, "sesame");
     writer.edit(|board| board.notes().entry("kept").write("yes")).await.unwrap();
     assert!(writer.spread(1, Duration::from_mins(1)).await);
     let refused = vec![Message::Text("open".into()), opening("board")];

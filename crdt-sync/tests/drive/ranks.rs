@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crdt_core::ReplicaId;
 use crdt_sync::access::RefuseReason;
-use crdt_sync::drive::{AckError, CommitError, Node, NodeError, websocket};
+use crdt_sync::drive::{AckError, CommitError, Node, NodeError};
 use crdt_sync::relay::RelayConfig;
 use crdt_sync::sans_io::{EditError, Now, Replica};
 use crdt_sync::store::{Loaded, Storage as _};
@@ -16,7 +16,7 @@ use serde_json::json;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::elected::{Electorate, LONG, SERVER};
-use super::relay::{Board, closed, closed_after, entered, greeted, note, opening, relay, until};
+use super::relay::{Board, closed, closed_after, connect_as, entered, greeted, note, opening, relay, until};
 use super::rights::{SECRET, sign};
 
 const TOKENS: &str = "[documents.shared]\ntokens = 'write'\nreaders = 'read'\n";
@@ -54,9 +54,7 @@ async fn clients_under_the_ids_of_voters_are_refused_and_commits_go_on() {
     let later = ReplicaId::from_u128(9);
     cluster.lines = format!("later_voters = ['{later}']\n{}{TOKENS}", cluster.lines);
     let _relays: Vec<_> = (0..3).map(|at| cluster.start(at)).collect();
-    let link = |node: &Node<Board>, at: usize, token| {
-        websocket::connect_with_token(node, cluster.addresses[at].clone(), token)
-    };
+    let link = |node: &Node<Board>, at: usize, token| connect_as(node, &cluster.addresses[at], token);
     let [writer, reader] = [50, 51].map(|id| node_as(ReplicaId::from_u128(id), &cluster.ids));
     let _links = [link(&writer, 2, "write"), link(&reader, 2, "read")];
     let forbidden = commit(&reader).await;
@@ -81,8 +79,8 @@ async fn a_voter_that_is_no_relay_needs_the_rank_of_a_server() {
         let (folder, ids) = (tempfile::tempdir().unwrap(), [1, 2].map(ReplicaId::from_u128));
         let running = relay(folder.path(), &format!("{line}\nservers = '{SERVER}'\n{TOKENS}")).await;
         let [voter, client] = ids.map(|id| node_as(id, &ids[..1]));
-        let _links = [(&voter, token), (&client, "write")]
-            .map(|(node, token)| websocket::connect_with_token(node, running.address.clone(), token));
+        let _links =
+            [(&voter, token), (&client, "write")].map(|(node, token)| connect_as(node, &running.address, token));
         client.edit(|board| board.notes().entry("order").write("new")).await.unwrap();
         until(|| note(&voter, "order").is_some()).await;
         let within = if counts { LONG } else { Duration::from_millis(500) };
@@ -99,8 +97,7 @@ async fn a_relay_without_peers_takes_commits_to_voters_that_are_no_relays() {
     let (folder, ids) = (tempfile::tempdir().unwrap(), [1, 2].map(ReplicaId::from_u128));
     let running = relay(folder.path(), &format!("voters = ['{}']\nservers = '{SERVER}'\n{TOKENS}", ids[0])).await;
     let [voter, client] = ids.map(|id| node_as(id, &ids[..1]));
-    let _links = [(&voter, SERVER), (&client, "write")]
-        .map(|(node, token)| websocket::connect_with_token(node, running.address.clone(), token));
+    let _links = [(&voter, SERVER), (&client, "write")].map(|(node, token)| connect_as(node, &running.address, token));
     commit(&client).await.unwrap();
 }
 
@@ -111,7 +108,7 @@ async fn an_id_stays_with_its_first_user_and_the_next_one_gets_another() {
     for (user, keeps_id) in [("alice", true), ("alice", true), ("bob", false)] {
         let running = relay(folder.path(), &signed_tokens(folder.path())).await;
         device.edit(|board| board.notes().entry(user).write("offline")).await.unwrap();
-        let link = websocket::connect_with_token(&device, running.address.clone(), token_of(user));
+        let link = connect_as(&device, &running.address, token_of(user));
         assert!(device.spread(1, LONG).await, "no edit is lost");
         assert_eq!(device.id() == id, keeps_id, "{user}");
         drop(link);
@@ -150,7 +147,7 @@ async fn a_token_does_not_open_a_document_with_the_same_id_and_another_name() {
     cluster.lines = cluster.lines.replace("others = true", "") + &lines;
     let relays: Vec<_> = (0..3).map(|at| cluster.start(at)).collect();
     let client = node_as(ReplicaId::from_u128(50), &cluster.ids);
-    let link = websocket::connect_with_token(&client, cluster.addresses[0].clone(), token_of("alice"));
+    let link = connect_as(&client, &cluster.addresses[0], token_of("alice"));
     client.edit(|board| board.notes().entry("secret").write("x")).acked(Ack::All, LONG).await.unwrap();
     drop(link);
     relays[1].1.close().await.unwrap();

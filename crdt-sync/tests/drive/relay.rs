@@ -84,6 +84,15 @@ pub(super) async fn closed(socket: &mut WebSocketStream<tokio::net::TcpStream>) 
     }
 }
 
+/// Keeps a node connected to a relay, to which it shows `token`.
+pub(super) fn connect_as<S: crdt_sync::drive::Data>(
+    node: &Node<S>,
+    address: &str,
+    token: impl Into<String>,
+) -> crdt_sync::drive::tcp::Service {
+    websocket::connect_to(node, websocket::Endpoint::new(address).unwrap().fixed_token(token))
+}
+
 /// A client that shows a token, if any, and is in the document when this returns.
 pub(super) async fn entered(
     address: &str,
@@ -148,7 +157,7 @@ async fn a_token_opens_its_document_and_the_wrong_one_is_told_so() {
     assert_eq!(closed_after(&running.address, vec![opening("board")]).await, 4001);
     assert!(std::fs::read_dir(folder.path()).unwrap().next().is_none(), "no store for those who may not enter");
     let member = board("board");
-    let _link = websocket::connect_with_token(&member, running.address.clone(), "open sesame");
+    let _link = connect_as(&member, &running.address, "open sesame");
     member.edit(|board| board.notes().entry("in").write("yes")).await.unwrap();
     assert!(member.spread(1, Duration::from_mins(1)).await);
 }
@@ -416,7 +425,7 @@ async fn one_that_is_not_let_in_does_not_come_again_soon() {
         }
     });
     let node = board("board");
-    let _connection = websocket::connect_with_token(&node, address, "wrong");
+    let _connection = websocket::connect(&node, address);
     tokio::time::sleep(Duration::from_millis(1_500)).await;
     assert_eq!(came.load(Ordering::Relaxed), 1);
 }

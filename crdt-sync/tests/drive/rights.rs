@@ -11,14 +11,13 @@ use axum::routing::post;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use crdt_sync::Event;
-use crdt_sync::drive::websocket;
 use futures_util::{SinkExt as _, StreamExt as _};
 use ring::hmac;
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 
-use super::relay::{board, closed, closed_after, entered, greeted, note, opening, relay, until};
+use super::relay::{board, closed, closed_after, connect_as, entered, greeted, note, opening, relay, until};
 use super::*;
 
 pub(super) const SECRET: &str = "0123456789abcdef0123456789abcdef";
@@ -71,8 +70,7 @@ async fn only_reads(lines: &str, [writes, reads]: [&str; 2]) {
     let (writer, reader) = (board("board"), board("board"));
     reader.edit(|board| board.notes().entry("mine").write("x")).await.unwrap();
     let mut events = reader.subscribe();
-    let _links = [(&writer, writes), (&reader, reads)]
-        .map(|(node, token)| websocket::connect_with_token(node, running.address.clone(), token));
+    let _links = [(&writer, writes), (&reader, reads)].map(|(node, token)| connect_as(node, &running.address, token));
     writer.edit(|board| board.notes().entry("milk").write("two")).await.unwrap();
     until(|| note(&reader, "milk").as_deref() == Some("two")).await;
     let told = async { while !matches!(events.next().await, Some(Event::ReadOnly { .. }) | None) {} };
@@ -221,7 +219,7 @@ async fn what_comes_too_fast_is_taken_later() {
         let folder = tempfile::tempdir().unwrap();
         let running = relay(folder.path(), &format!("[limits.{whose}]\nbytes_per_second = 20_000")).await;
         let (fast, start) = (board("board"), Instant::now());
-        let _link = websocket::connect_with_token(&fast, running.address.clone(), "a token");
+        let _link = connect_as(&fast, &running.address, "a token");
         for key in 0..12 {
             let long = "0123456789".repeat(1_000);
             fast.edit(|board| board.notes().entry(key.to_string()).write(long)).await.unwrap();
@@ -237,7 +235,7 @@ async fn edits_that_come_too_often_are_taken_later() {
         let folder = tempfile::tempdir().unwrap();
         let running = relay(folder.path(), &format!("[limits.{whose}]\nedits_per_second = 10")).await;
         let (fast, start) = (board("board"), Instant::now());
-        let _link = websocket::connect_with_token(&fast, running.address.clone(), "a token");
+        let _link = connect_as(&fast, &running.address, "a token");
         for _ in 0..60 {
             fast.edit(|board| board.votes().entry("all".to_owned()).add(1)).await.unwrap();
             // Those made within 5 ms count as one.

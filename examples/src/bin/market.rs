@@ -131,7 +131,7 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
     for name in ["Warehouse", "Kiosk"] {
         let node = open(name, Some(voters.clone()))?;
         let link = match relay {
-            Some(_) => websocket::connect_with_token(&node, address.as_str(), &token),
+            Some(_) => websocket::connect_to(&node, websocket::Endpoint::new(&address)?.fixed_token(&token)),
             None => websocket::connect(&node, address.as_str()),
         };
         if !options.quiet {

@@ -223,13 +223,9 @@ async fn request(
         .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server: pass one to `Documents::new`"))?;
     let name = utf8_percent_encode(document, NON_ALPHANUMERIC);
 
-    // A proxy may decode `/`, `.` and `..` in a path, and so change it. Such a name goes into the parameter `name`.
-    // Older relays lack that parameter, so all other names stay in the path.
-    let path = if document.contains('/') || matches!(document, "." | "..") {
-        format!("/v1/documents/-/versions{below}{}name={name}", if below.contains('?') { '&' } else { '?' })
-    } else {
-        format!("/v1/documents/{name}/versions{below}")
-    };
+    // The name goes into a parameter, as a proxy may decode `/`, `.` and `..` in a path, and so change it.
+    let separator = if below.contains('?') { '&' } else { '?' };
+    let path = format!("/v1/documents/-/versions{below}{separator}name={name}");
     let (status, body) =
         server.request(method, &path, body).await.map_err(|error| Error::new(ErrorKind::Offline, error))?;
     if (200..300).contains(&status) {

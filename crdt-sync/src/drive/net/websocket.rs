@@ -176,15 +176,10 @@ pub(crate) fn agree_on(protocol: &'static str, request: &Request, response: &mut
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>) -> Service {
-    dial(node.core.driver(), Route::from(address.into()), Box::new(Client(None)))
+    dial(node.core.driver(), Route::from(address.into()), Box::new(Anonymous))
 }
 
-/// Like [`connect`], to a server that requires a token, such as `crdt-relay`.
-pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, token: impl Into<String>) -> Service {
-    dial(node.core.driver(), Route::from(address.into()), Box::new(Client(Some(token.into()))))
-}
-
-/// Like [`connect`], with tokens that expire, a private authority, a listener for errors, or a shared socket.
+/// Like [`connect`], with a token, a private authority, a listener for errors, or a shared socket.
 ///
 /// # Panics
 /// If it is called outside a tokio runtime.
@@ -234,14 +229,10 @@ pub(crate) trait Greeting: Send + Sync + 'static {
     }
 }
 
-/// A client, with its token.
-struct Client(Option<String>);
+/// A client without a token.
+struct Anonymous;
 
-impl Greeting for Client {
-    fn token(&self) -> Option<String> {
-        self.0.clone()
-    }
-}
+impl Greeting for Anonymous {}
 
 /// Spawns the task that connects to a server, runs the link, and reconnects with backoff, until the node ends or the
 /// greeting gives up.
