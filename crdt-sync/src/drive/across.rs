@@ -69,6 +69,6 @@ mod scope;
 mod tests;
 mod transaction;
 
-pub use participant::{InFlight, Participant, TransactionId, Transactions};
+pub use participant::{InFlight, Participant, Transactions};
 pub use recovery::{Recovered, Recovery};
 pub use transaction::{AcrossError, Committed, Transaction};

@@ -48,7 +48,7 @@ use crate::drive::node::error::Error;
 use crate::primitives::{ErrorKind, ScopeId};
 
 /// The result of an asynchronous call. The work begins at once; `.await` the result, or block with `.wait()`.
-pub type Promise<T> = Later<'static, Result<T, Error>>;
+pub(crate) type Promise<T> = Later<'static, Result<T, Error>>;
 
 const NAME_BYTES_MAX: usize = 1_024;
 

@@ -37,7 +37,7 @@ pub trait Participant: Data {
 pub type Transactions<P> = OrMap<TransactionId, MvRegister<InFlight<P>>>;
 
 /// The name of a transaction in all of its scopes. It is drawn at random.
-pub type TransactionId = [u8; 16];
+pub(super) type TransactionId = [u8; 16];
 
 /// An unfinished transaction, as the data of one scope shows it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

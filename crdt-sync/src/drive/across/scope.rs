@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::flow::{Stage, Step, Work};
-use super::{InFlight, Participant, TransactionId};
+use super::participant::TransactionId;
+use super::{InFlight, Participant};
 use crate::drive::core::later::Later;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;

@@ -158,11 +158,6 @@ impl Members {
         MemberEvents { events: self.events.subscribe(), missed: 0 }
     }
 
-    /// Waits until at least this many other members are reachable.
-    pub async fn at_least(&self, count: usize) {
-        self.published.when(|published| (published.up.len() >= count).then_some(())).await;
-    }
-
     /// Leaves the group and tells the other members. That takes at most a second.
     ///
     /// The others still expect this replica back. If its store goes with the process, call [`Node::leave_for_good`] first.
