@@ -242,7 +242,9 @@ impl Driver {
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.last_queued = persist.ticket;
-                machine.observers.iter_mut().for_each(|observer| observer.storing(&machine.replica));
+                for observer in &mut machine.observers {
+                    observer.storing(&machine.replica);
+                }
                 self.disk.push(Task::Commit(Box::new(persist)));
                 // Start the time after which the store counts as stalled.
                 self.expect_disk(machine);

@@ -215,7 +215,11 @@ impl Documents {
         }
 
         registry.store.ask(|sqlite| sqlite.delete(names.iter().map(|name| ScopeId::named(name)).collect()))?;
-        registry.state.update(|state| names.iter().for_each(|name| _ = state.unsent.remove(name)));
+        registry.state.update(|state| {
+            for name in &names {
+                state.unsent.remove(name);
+            }
+        });
         Ok(Removal::Done)
     }
 
@@ -284,7 +288,9 @@ impl Drop for Owner {
     fn drop(&mut self) {
         self.registry.close();
         // To drop a runtime inside another one would panic.
-        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 

@@ -34,7 +34,9 @@ impl Replay {
 
     pub(crate) fn apply(&mut self, Entry { batch, cursor, .. }: Entry) {
         self.0.commit(&[batch]).expect(IN_MEMORY);
-        cursor.iter().for_each(|cursor| self.0.set_engine_cursor(cursor).expect(IN_MEMORY));
+        if let Some(cursor) = &cursor {
+            self.0.set_engine_cursor(cursor).expect(IN_MEMORY);
+        }
     }
 
     pub(crate) fn loaded(mut self) -> Loaded {
@@ -59,7 +61,9 @@ impl Content {
     pub(crate) fn of(store: &mut dyn Storage) -> Result<Self, StorageError> {
         let loaded = store.load()?;
         let mut logged = DotSet::new();
-        loaded.log.iter().for_each(|entry| _ = logged.insert_run(entry.own.replica, entry.own.first, entry.own.last));
+        for entry in &loaded.log {
+            logged.insert_run(entry.own.replica, entry.own.first, entry.own.last);
+        }
         let mut log = store.records(&logged, usize::MAX)?;
         // Peers mostly ask for the newest ones, which then lie together.
         log.sort_by_key(|record| (record.logged_ms, record.own));

@@ -169,13 +169,17 @@ impl DocumentStorage {
                 found.extend(
                     log_put.into_iter().filter(|record| record.own.touches(dots)).map(|record| (record.own, record)),
                 );
-                log_drop.iter().for_each(|own| drop(found.remove(own)));
+                for own in &log_drop {
+                    found.remove(own);
+                }
                 Ok(())
             })?;
             if found.values().map(|record| record.bytes.len()).sum::<usize>() > bytes_max {
                 // That is enough, unless later entries replace or drop some of them.
                 let mut later = DotSet::new();
-                rest.iter().for_each(|span| _ = later.union_with(&span.logged));
+                for span in rest {
+                    later.union_with(&span.logged);
+                }
                 if !found.keys().any(|own| own.touches(&later)) {
                     break;
                 }

@@ -41,7 +41,8 @@ impl Entry {
     pub(crate) fn decode(bytes: &[u8]) -> Stored<Self> {
         let read = |rest| {
             let mut from = Reader { rest, ids: Vec::new() };
-            Self::read(&mut from).filter(|_| from.rest.is_empty())
+            let entry = Self::read(&mut from)?;
+            from.rest.is_empty().then_some(entry)
         };
         bytes.strip_prefix(&[VERSION]).and_then(read).ok_or_else(|| StorageFault::newer("an entry of a document"))
     }
@@ -124,7 +125,9 @@ stored_as!(
     |dots| dots.runs().map(|(replica, first, last)| Own { replica, first, last }).collect(),
     |runs| {
         let mut dots = DotSet::new();
-        runs.iter().for_each(|run| _ = dots.insert_run(run.replica, run.first, run.last));
+        for run in &runs {
+            dots.insert_run(run.replica, run.first, run.last);
+        }
         Some(dots)
     }
 );
@@ -192,7 +195,9 @@ impl Field for Stage {
 impl<T: Field> Field for Vec<T> {
     fn write(&self, to: &mut Writer) {
         (self.len() as u64).write(to);
-        self.iter().for_each(|item| item.write(to));
+        for item in self {
+            item.write(to);
+        }
     }
 
     fn read(from: &mut Reader<'_>) -> Option<Self> {
@@ -203,7 +208,9 @@ impl<T: Field> Field for Vec<T> {
 impl<T: Field> Field for Option<T> {
     fn write(&self, to: &mut Writer) {
         self.is_some().write(to);
-        self.iter().for_each(|item| item.write(to));
+        if let Some(item) = self {
+            item.write(to);
+        }
     }
 
     fn read(from: &mut Reader<'_>) -> Option<Self> {

@@ -33,7 +33,9 @@ pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Ve
     // Takes those that fit, in this order. Returns the room that is left.
     let mut keep = |order: &[usize], mut room: usize| {
         for &at in order {
-            if let Some(left) = room.checked_sub(log[at].bytes.len()).filter(|_| !is_kept[at]) {
+            if !is_kept[at]
+                && let Some(left) = room.checked_sub(log[at].bytes.len())
+            {
                 is_kept[at] = true;
                 room = left;
             }

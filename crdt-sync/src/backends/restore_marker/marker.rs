@@ -149,7 +149,10 @@ impl Marker {
     /// Records that the store now has `commits` commits. It overwrites the line in place, without a flush.
     pub(in crate::backends) fn committed(&mut self, commits: u64) -> io::Result<()> {
         // A copy vouches for nothing, so it is not kept up to date.
-        let Some((file, line)) = self.file.as_mut().filter(|_| self.is_original) else { return Ok(()) };
+        if !self.is_original {
+            return Ok(());
+        }
+        let Some((file, line)) = &mut self.file else { return Ok(()) };
         line.commits = commits;
         line.boot = boot();
         line.written = nanos(SystemTime::now());

@@ -144,7 +144,11 @@ impl Writer {
             may_shrink |= jobs.iter().any(|job| matches!(job.change, Change::Compact(..)));
 
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
-                Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
+                Ok(answers) => {
+                    for (job, answer) in jobs.into_iter().zip(answers) {
+                        (job.done)(answer);
+                    }
+                }
                 Err(fault) => return self.fail(jobs, &fault),
             }
 
@@ -168,7 +172,9 @@ impl Writer {
             jobs.append(&mut queue.jobs);
         });
         let reason = crate::backends::log::reason(error);
-        jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(reason.clone()).into())));
+        for job in jobs {
+            (job.done)(Err(std::io::Error::other(reason.clone()).into()));
+        }
     }
 
     /// Applies these jobs in one durable transaction, and returns an answer for each. It sweeps the journal if that is

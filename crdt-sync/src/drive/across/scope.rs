@@ -44,7 +44,10 @@ impl<S: Participant> Scope for Typed<S> {
             let before = stored.as_ref().map(|stored| stored.stage);
             let (work, after) = step.effect(before);
             let part = stored.map(|stored| stored.part).or_else(|| self.part.clone());
-            let Some(part) = part.filter(|_| after != before) else { return Ok(before) };
+            if after == before {
+                return Ok(before);
+            }
+            let Some(part) = part else { return Ok(before) };
             match work {
                 Some(Work::Reserve) => <S as Participant>::reserve(data, &part)?,
                 Some(Work::Apply) => S::apply(data, &part),

@@ -83,6 +83,8 @@ impl Calls {
     /// The machine stops: nothing else will be said.
     pub(crate) fn end(&mut self) {
         let calls = std::mem::take(&mut self.waiting);
-        calls.into_values().for_each(|answer| answer.update(|answer| *answer = Some(Outcome::Closed)));
+        for answer in calls.into_values() {
+            answer.update(|answer| *answer = Some(Outcome::Closed));
+        }
     }
 }

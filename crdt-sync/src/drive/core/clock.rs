@@ -18,7 +18,7 @@ impl Driver {
     /// Sets the node's one timer to `due`, at which a worker calls `wake`, and cancels the previous one. `None`, a
     /// stopped clock, or a time too far away leaves no timer.
     pub(super) fn set_clock(&self, clock: &mut Clock, due: Option<Steady>) {
-        let due = due.filter(|_| !clock.stopped);
+        let due = if clock.stopped { None } else { due };
         if due == clock.set.map(|(due, _)| due) {
             return;
         }

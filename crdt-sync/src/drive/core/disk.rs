@@ -112,8 +112,8 @@ impl Disk {
     pub(super) fn push(&self, task: Task) {
         let bytes = task.len();
         let is_commit = matches!(task, Task::Commit(_));
-        // Nothing waits while the store is idle, so this overtakes nothing.
         let ready = self.waiting.update(|waiting| {
+            debug_assert!(waiting.idle.is_none() || waiting.tasks.is_empty(), "a commit would overtake a task");
             waiting.bytes_written += bytes as u64;
             waiting.idle.take_if(|store| is_commit && store.commits_at_once(bytes))
         });
@@ -275,6 +275,7 @@ fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
 
 /// Starts one commit of the collected batches, whose last ticket is `newest`. Does nothing if there are none.
 fn flush(storage: &mut dyn Store, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &Report) {
+    debug_assert_eq!(batches.is_empty(), newest.is_none(), "each batch has a ticket");
     let Some(ticket) = newest else { return };
     let report = Arc::clone(report);
     let done: Committed =

@@ -44,7 +44,9 @@ impl Driver {
 
         #[cfg(feature = "tracing")]
         super::tell::event(machine.replica.id(), &event);
-        machine.observers.iter_mut().for_each(|observer| observer.event(&event));
+        for observer in &mut machine.observers {
+            observer.event(&event);
+        }
         match &event {
             Event::Changed { .. } => self.changes.update(|count| *count += 1),
             Event::Gossip { peer, bytes } => machine.hear_gossip(*peer, bytes, self.now().steady),
@@ -66,10 +68,9 @@ impl Driver {
                 }
             }
             Event::PeerOpened { peer, replica } => {
-                machine
-                    .observers
-                    .iter_mut()
-                    .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
+                for observer in &mut machine.observers {
+                    observer.link_opened(*peer, *replica, self.now().steady);
+                }
                 // Send the gossip that observers have for the new link, and forget why the last link was refused.
                 machine.send_addressed();
                 self.refusal.update(Option::take);

@@ -131,7 +131,9 @@ impl Queue {
 
     fn set_bytes(&mut self, bytes: usize) {
         self.bytes = bytes;
-        self.observer.iter().for_each(|observer| observer.queued(bytes));
+        if let Some(observer) = &self.observer {
+            observer.queued(bytes);
+        }
     }
 
     fn cut(&mut self) {

@@ -44,7 +44,9 @@ impl Driver {
             let remote_id = machine.remote_ids.remove(&peer);
             let is_linked = |replica| machine.remote_ids.values().any(|other| *other == replica);
             let is_lost = |replica| machine.remote_ids.is_empty() || remote_id == Some(replica) && !is_linked(replica);
-            machine.observers.iter_mut().for_each(|observer| observer.link_down(peer, &is_lost));
+            for observer in &mut machine.observers {
+                observer.link_down(peer, &is_lost);
+            }
             // The observers may have messages about that for the other links.
             machine.send_addressed();
         });

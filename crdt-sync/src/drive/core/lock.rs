@@ -68,6 +68,7 @@ impl Driver {
         );
         // In a relay, a long wait first hands this thread's other async tasks to another thread.
         let machine = aside::lock(&self.machine).unwrap_or_else(PoisonError::into_inner);
+        debug_assert_eq!(self.holder.load(Ordering::Relaxed), 0, "a holder signs off before it unlocks");
         self.holder.store(here, Ordering::Relaxed);
         Locked { machine, holder: &self.holder }
     }

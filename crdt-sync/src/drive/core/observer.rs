@@ -111,7 +111,9 @@ impl Machine {
     pub(super) fn speak(&mut self, now: Steady) {
         let me = self.replica.id();
         let said: Vec<_> = self.observers.iter_mut().filter_map(|observer| observer.speak(me, now)).collect();
-        said.iter().for_each(|(bytes, except)| self.broadcast_gossip(bytes, *except, None));
+        for (bytes, except) in &said {
+            self.broadcast_gossip(bytes, *except, None);
+        }
     }
 
     /// Passes incoming gossip to all observers. Forwards it if the first observer with an opinion
@@ -125,7 +127,9 @@ impl Machine {
         }
         // At most one observer has had an opinion, so no second one listens to gossip.
         if further == 0 {
-            self.observers.iter_mut().for_each(|observer| observer.heard_alone());
+            for observer in &mut self.observers {
+                observer.heard_alone();
+            }
         }
         self.send_addressed();
     }
@@ -141,7 +145,9 @@ impl Machine {
 
     /// Notifies observers and followers that the node is closed, or that its store has failed.
     pub(super) fn notify_stopped(&mut self) {
-        self.observers.iter_mut().for_each(|observer| observer.stopped());
+        for observer in &mut self.observers {
+            observer.stopped();
+        }
         self.followers.wake_all();
     }
 

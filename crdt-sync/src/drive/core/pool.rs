@@ -56,9 +56,13 @@ impl Pool {
 impl Drop for Pool {
     fn drop(&mut self) {
         self.jobs.lock().is_stopped = true;
-        self.threads.iter().for_each(|thread| thread.thread().unpark());
+        for thread in &self.threads {
+            thread.thread().unpark();
+        }
         if !self.has_this_thread() {
-            self.threads.drain(..).for_each(|thread| drop(thread.join()));
+            for thread in self.threads.drain(..) {
+                drop(thread.join());
+            }
         }
     }
 }
@@ -78,7 +82,9 @@ impl Jobs {
         state.ready.push_back(Box::new(job));
         let idle = state.idle.pop();
         drop(state);
-        idle.iter().for_each(Thread::unpark);
+        if let Some(thread) = idle {
+            thread.unpark();
+        }
     }
 
     /// Whether a job waits for a thread, so that a long one should make way.
@@ -89,12 +95,15 @@ impl Jobs {
 
     pub(super) fn at(&self, due: Instant, job: impl FnOnce() + Send + 'static) -> Timer {
         let mut state = self.lock();
-        let watcher = state.idle.first().filter(|_| state.due().is_none_or(|first| due < first)).cloned();
+        let is_earliest = state.due().is_none_or(|first| due < first);
+        let watcher = if is_earliest { state.idle.first().cloned() } else { None };
         state.timers_made += 1;
         let timer = Timer(due, state.timers_made);
         state.timers.insert(timer, Box::new(job));
         drop(state);
-        watcher.iter().for_each(Thread::unpark);
+        if let Some(thread) = watcher {
+            thread.unpark();
+        }
         timer
     }
 
@@ -124,9 +133,12 @@ impl Jobs {
                 state.idle.retain(|idle| idle.id() != me.id());
                 // This job may take long. So wake the first idle thread, if this one has watched the timers or more
                 // jobs wait.
-                let to_wake = state.idle.first().filter(|_| idle_index == Some(0) || !state.ready.is_empty()).cloned();
+                let needs_help = idle_index == Some(0) || !state.ready.is_empty();
+                let to_wake = if needs_help { state.idle.first().cloned() } else { None };
                 drop(state);
-                to_wake.iter().for_each(Thread::unpark);
+                if let Some(thread) = to_wake {
+                    thread.unpark();
+                }
                 return Some(job);
             }
 
@@ -135,9 +147,13 @@ impl Jobs {
             }
 
             // Only the first idle thread sleeps until the next timer. The others sleep until they are woken.
-            let due = state.due().filter(|_| state.idle[0].id() == me.id());
+            let is_first = state.idle[0].id() == me.id();
+            let due = state.due();
             drop(state);
-            due.map_or_else(thread::park, |due| thread::park_timeout(due - now));
+            match due {
+                Some(due) if is_first => thread::park_timeout(due - now),
+                _ => thread::park(),
+            }
         }
     }
 }

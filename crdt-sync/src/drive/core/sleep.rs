@@ -119,7 +119,9 @@ impl Driver {
         let now = self.now().steady;
         let (is_new, asked_at) = self.sleep.update(|status| {
             let is_new = !status.is_asleep && status.asked_at.is_none();
-            status.asked_at = status.asked_at.or(is_new.then_some(now));
+            if is_new {
+                status.asked_at = Some(now);
+            }
             (is_new, status.asked_at)
         });
         if is_new {
@@ -127,7 +129,10 @@ impl Driver {
                 core.input_without_waking(|machine, now| {
                     // This runs later, so the replica may have slept and ended the request by now.
                     let is_asked = core.sleep.read(|status| status.asked_at.is_some());
-                    machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.retry_at) = (is_asked, now.steady));
+                    if let Some(idle) = &mut machine.idle {
+                        idle.is_asked = is_asked;
+                        idle.retry_at = now.steady;
+                    }
                 });
             });
         }
@@ -224,7 +229,11 @@ impl Driver {
     fn ask_for_data(&self, machine: &Machine) {
         if self.sleep.update(|status| status.is_asleep && !std::mem::replace(&mut status.is_needed, true)) {
             self.disk.pause_links(true);
-            machine.idle.iter().zip(self.this.upgrade()).for_each(|(idle, core)| (idle.on_need)(&core));
+            if let Some(idle) = &machine.idle
+                && let Some(core) = self.this.upgrade()
+            {
+                (idle.on_need)(&core);
+            }
         }
     }
 
@@ -257,6 +266,7 @@ impl Driver {
     /// needed. If a load has ended, or the store has failed, it wakes the replica instead. Returns whether it sleeps
     /// on.
     fn drain_asleep(&self, machine: &mut Machine) -> bool {
+        debug_assert!(machine.replica.is_asleep());
         let failed = self.durable.read(|durable| durable.failed.clone());
         if let Some(loaded) = failed.map(Err).or_else(|| self.sleep.update(|status| status.loaded.take())) {
             self.wake_with(machine, loaded);
@@ -319,14 +329,22 @@ impl Driver {
 
         self.disk.pause_links(false);
         let now = self.now();
-        machine.idle.iter_mut().for_each(|idle| idle.since = now.steady);
-        deferred.into_iter().for_each(|deferred| machine.replica.resume(deferred, now));
+        if let Some(idle) = &mut machine.idle {
+            idle.since = now.steady;
+        }
+        if let Some(deferred) = deferred {
+            machine.replica.resume(deferred, now);
+        }
     }
 
     /// Returns when the replica, which is awake, should try to fall asleep. It restarts the idle time if the data has
     /// changed since the last call.
     pub(super) fn sleep_due(&self, machine: &mut Machine) -> Option<Steady> {
-        let idle = machine.idle.as_mut().filter(|_| !self.was_closed())?;
+        let idle = machine.idle.as_mut()?;
+        if self.was_closed() {
+            return None;
+        }
+
         let changes = self.changes.read(|count| *count);
         if std::mem::replace(&mut idle.changes, changes) != changes {
             idle.since = self.now().steady;
@@ -346,7 +364,9 @@ impl Driver {
         // Pending output may change the data, and a recent hold counts as activity. So check again after both.
         self.drain(machine);
         let (held_at, is_held) = self.sleep.read(|status| (status.held_at, status.is_held()));
-        machine.idle.iter_mut().for_each(|idle| idle.since = idle.since.max(held_at));
+        if let Some(idle) = &mut machine.idle {
+            idle.since = idle.since.max(held_at);
+        }
         // No retry is needed if the time is no longer due, or if the replica has fallen asleep.
         if !is_due(machine) || !is_held && self.try_to_sleep(machine, now) {
             return;
@@ -361,6 +381,7 @@ impl Driver {
     /// Drops the replica's data from memory, and has the store compacted. Returns false if something still needs the
     /// data: a call, a follower, a holder of [`Awake`], or the replica's own unfinished work.
     fn try_to_sleep(&self, machine: &mut Machine, now: Now) -> bool {
+        debug_assert!(machine.idle.is_some(), "only a replica that was allowed to sleep tries to");
         if !machine.calls.waiting.is_empty() || machine.followers.indexed > 0 || self.is_closed() {
             return false;
         }
@@ -370,7 +391,9 @@ impl Driver {
             // Somebody may have taken a hold while `prepare_sleep` computed its hashes.
             status.is_asleep = !status.is_held();
             // Falling asleep ends a request to sleep.
-            status.asked_at = status.asked_at.filter(|_| !status.is_asleep);
+            if status.is_asleep {
+                status.asked_at = None;
+            }
             status.is_asleep
         });
 
@@ -379,12 +402,17 @@ impl Driver {
         }
 
         let changes = self.changes.read(|count| *count);
-        machine.observers.iter_mut().for_each(|observer| observer.falls_asleep(&machine.replica, changes));
+        for observer in &mut machine.observers {
+            observer.falls_asleep(&machine.replica, changes);
+        }
         let Resident::Awake(replica) = std::mem::replace(&mut machine.replica, Resident::Moving) else {
             unreachable!("it has just given its version")
         };
         machine.replica = Resident::Asleep(Box::new(replica.fall_asleep(version, now)));
-        machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.sleeps) = (false, idle.sleeps + 1));
+        if let Some(idle) = &mut machine.idle {
+            idle.is_asked = false;
+            idle.sleeps += 1;
+        }
         machine.links.values().for_each(super::link::Outgoing::shrink);
         self.disk.compact_idle();
 
@@ -409,9 +437,13 @@ impl Machine {
     /// Reports the sleeping replica's memory to the observers, after the compaction has returned its own. Does nothing
     /// if the sleep with the number `sleep` has ended meanwhile.
     fn notify_asleep(&mut self, sleep: u64) {
-        if let (Resident::Asleep(sleeping), true) = (&self.replica, self.sleeps() == sleep) {
+        if let Resident::Asleep(sleeping) = &self.replica
+            && self.sleeps() == sleep
+        {
             let bytes = sleeping.memory_bytes();
-            self.observers.iter_mut().for_each(|observer| observer.fell_asleep(bytes));
+            for observer in &mut self.observers {
+                observer.fell_asleep(bytes);
+            }
         }
     }
 }

@@ -104,7 +104,9 @@ impl Driver {
     pub(super) fn end_turn(&self, machine: &mut Machine) -> Option<Steady> {
         let Machine { turns, links, replica, .. } = machine;
         let (load, scope) = turns.load.as_ref()?;
-        turns.unwoken.drain(..).for_each(|link| link.wake());
+        for link in turns.unwoken.drain(..) {
+            link.wake();
+        }
 
         let now = self.now().steady;
         let has_pushed = std::mem::take(&mut turns.has_pushed);

@@ -115,13 +115,11 @@ impl Registry {
                 let Some(slot) = state.open.get_mut(name) else {
                     return Some(Ok(state.try_claim(self, name).map(Found::Free)));
                 };
-                let doc = slot
-                    .doc
-                    .as_ref()
-                    .filter(|_| shares && slot.running.is_some() && slot.status < Status::StorageFailed);
-                doc.and_then(Weak::upgrade)
-                    .map(|doc| Ok(Some(Found::Open(doc))))
-                    .or_else(|| slot.running.take().map(Err))
+                let can_share = shares && slot.running.is_some() && slot.status < Status::StorageFailed;
+                if can_share && let Some(doc) = slot.doc.as_ref().and_then(Weak::upgrade) {
+                    return Some(Ok(Some(Found::Open(doc))));
+                }
+                slot.running.take().map(Err)
             });
             match next.expect("a wait without a deadline has an answer") {
                 Ok(found) => return Ok(found.ok_or(NodeError::Closed)?),
@@ -145,7 +143,9 @@ impl Registry {
             Vec::from_iter(state.open.values().filter_map(|slot| slot.running.clone()))
         });
         // This takes other locks, so it runs outside that of the state.
-        all.iter().for_each(|running| running.relink());
+        for running in &all {
+            running.relink();
+        }
     }
 
     /// Closes all documents and the store. A program may end right after its last edit, so the sender first gets time for that.
@@ -156,7 +156,9 @@ impl Registry {
             state.is_closed = true;
             Vec::from_iter(state.open.keys().cloned())
         });
-        names.iter().for_each(|name| drop(self.seize(name)));
+        for name in &names {
+            drop(self.seize(name));
+        }
         self.store.close();
     }
 }

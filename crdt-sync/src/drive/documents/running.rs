@@ -89,7 +89,9 @@ impl Running {
 
         // Events of the opening came before the tracker could observe the node.
         let mut opening = node.core.subscription();
-        std::iter::from_fn(|| opening.wait(Duration::ZERO)).for_each(|event| tracker.event(&event));
+        while let Some(event) = opening.wait(Duration::ZERO) {
+            tracker.event(&event);
+        }
         Driver::observe(&node.core.driver(), Arc::clone(&tracker))?;
         Ok((Arc::new(Self { tracker, registry, name, node: Watch::new(Some((node.clone(), None))) }), node))
     }
@@ -139,7 +141,10 @@ impl Running {
     pub(super) fn relink(&self) {
         self.node.update(|node| {
             let Some((node, link)) = node else { return };
-            let server = self.registry.server.clone().filter(|_| !self.registry.state.read(|state| state.is_paused));
+            let server = match &self.registry.server {
+                Some(server) if !self.registry.state.read(|state| state.is_paused) => Some(server.clone()),
+                _ => None,
+            };
             if server.is_some() && self.tracker.read(|tracker| tracker.status <= Status::Syncing) {
                 return;
             }
@@ -225,7 +230,9 @@ impl Tracker {
         }
 
         self.registry.state.update(|state| {
-            state.open.get_mut(&self.name).into_iter().for_each(|slot| slot.status = status);
+            if let Some(slot) = state.open.get_mut(&self.name) {
+                slot.status = status;
+            }
             if is_unsent {
                 state.unsent.entry(self.name.clone()).or_default();
             } else {
@@ -304,7 +311,9 @@ impl Observer for Arc<Watch<Tracker>> {
             tracker.sent.update(|sent| sent.catch_up(replica, &tracker.server_links));
             if tracker.is_in_background {
                 // Events come after the batch of their merge, and a crash between the two must not lose a report.
-                replica.queued_conflicts().for_each(|all| tracker.unheard.update(|unheard| unheard.add(all)));
+                for all in replica.queued_conflicts() {
+                    tracker.unheard.update(|unheard| unheard.add(all));
+                }
             }
         });
     }

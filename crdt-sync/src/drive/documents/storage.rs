@@ -86,7 +86,9 @@ impl Sent {
     /// Adds the dots that the server has sent or acknowledged on these links. Returns whether it has all that the replica has.
     pub(super) fn catch_up(&mut self, replica: &AnyReplica, links: &[PeerId]) -> bool {
         let unsent = replica.received().difference(&self.dots);
-        links.iter().for_each(|link| _ = self.dots.union_with(&replica.held_by(*link, &unsent)));
+        for link in links {
+            self.dots.union_with(&replica.held_by(*link, &unsent));
+        }
         unsent.is_subset(&self.dots)
     }
 

@@ -75,7 +75,11 @@ impl Rider {
                     Err(FrameError::TooLarge { limit, .. }) => self.keep_oversized(ledger, limit),
                     _ => {}
                 }
-                records.map(|all| all.into_iter().for_each(|record| ledger.record(record, &self.config))).is_ok()
+                let Ok(records) = records else { return false };
+                for record in records {
+                    ledger.record(record, &self.config);
+                }
+                true
             }),
             Some(Message::Piece(piece)) => match ledger.pieces.add(&piece) {
                 Joined::Whole(note) => {

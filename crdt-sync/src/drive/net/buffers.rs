@@ -46,7 +46,9 @@ impl Buffered {
     /// the count is as before, and the caller has to drop the input.
     pub(crate) fn resize(&mut self, bytes: usize) -> Result<(), &'static str> {
         let more = charged(bytes).saturating_sub(charged(self.bytes));
-        if let Some(account) = self.buffers.0.as_ref().filter(|_| more > 0) {
+        if more > 0
+            && let Some(account) = &self.buffers.0
+        {
             account.take(more)?;
         }
         self.shrink_to(bytes);
@@ -57,7 +59,9 @@ impl Buffered {
     /// Lowers the size of the buffer to at most `bytes`, and gives the difference back. It can't fail.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         let less = charged(self.bytes).saturating_sub(charged(bytes));
-        if let Some(account) = self.buffers.0.as_ref().filter(|_| less > 0) {
+        if less > 0
+            && let Some(account) = &self.buffers.0
+        {
             account.give_back(less);
         }
         self.bytes = self.bytes.min(bytes);

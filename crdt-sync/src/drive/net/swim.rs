@@ -141,8 +141,8 @@ impl Swim {
         config.probe_period = paced(config.probe_period);
         config.suspect_to_down_after = paced(config.suspect_to_down_after);
 
-        for params in [&mut config.periodic_announce, &mut config.periodic_gossip] {
-            params.iter_mut().for_each(|params| params.frequency = paced(params.frequency));
+        for params in [&mut config.periodic_announce, &mut config.periodic_gossip].into_iter().flatten() {
+            params.frequency = paced(params.frequency);
         }
 
         // foca would announce this node to members that are down, but those have no link to send on. The table of
@@ -258,8 +258,10 @@ impl Swim {
     /// Returns whether an address is known or fits. For a member that is up, it evicts the oldest one that is down.
     fn make_room(&mut self, known: &mut BTreeSet<SocketAddr>, addr: SocketAddr, is_up: bool) -> bool {
         while !known.contains(&addr) && known.len() >= self.members_max {
-            let Some(oldest) = self.down.front().copied().filter(|_| is_up) else { return false };
-            self.down.pop_front();
+            if !is_up {
+                return false;
+            }
+            let Some(oldest) = self.down.pop_front() else { return false };
             let before = self.foca.iter_membership_state().len();
             // Fire the timer that `drain` has held back. It removes nothing if the member has come back since.
             let _ = self.foca.handle_timer(Timer::RemoveDown(oldest), &mut self.outcome);

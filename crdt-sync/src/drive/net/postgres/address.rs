@@ -64,7 +64,9 @@ impl Address {
         }
 
         if !password.is_empty() {
-            hosts.iter_mut().for_each(|host| _ = host.password(&password));
+            for host in &mut hosts {
+                host.password(&password);
+            }
         } else if let Some(file) = passfile {
             add_passwords(&mut hosts, &file)?;
         }
@@ -75,7 +77,9 @@ impl Address {
     pub(crate) fn for_own_connector(mut self) -> Self {
         let mode = self.tls.ssl_mode();
         if mode == SslMode::Disable || (mode == SslMode::Prefer && !cfg!(feature = "sequencer-postgres-tls")) {
-            self.hosts.iter_mut().for_each(|host| _ = host.ssl_mode(SslMode::Disable));
+            for host in &mut self.hosts {
+                host.ssl_mode(SslMode::Disable);
+            }
             self.tls = Tls::default();
         }
         self

@@ -63,8 +63,10 @@ impl Hosts {
 
         for at in (first..count).chain(0..first) {
             let host = &mut self.each[at];
-            let within =
-                host.get_connect_timeout().filter(|_| count > 1).map_or(Duration::MAX, |set| HANDSHAKE_MIN.max(*set));
+            let within = match host.get_connect_timeout() {
+                Some(set) if count > 1 => HANDSHAKE_MIN.max(*set),
+                _ => Duration::MAX,
+            };
             let opening = open(host.clone());
 
             // One name may have several addresses, of which the first is frozen. So later attempts try them in random

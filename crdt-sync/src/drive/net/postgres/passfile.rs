@@ -6,7 +6,10 @@ pub(super) fn find(file: &str, wanted: [&str; 4]) -> Option<String> {
         for wanted in wanted {
             let is_any = line.starts_with("*:");
             let (field, rest) = first_field(line);
-            line = rest.filter(|_| is_any || field == wanted)?;
+            if !is_any && field != wanted {
+                return None;
+            }
+            line = rest?;
         }
         Some(first_field(line).0)
     })

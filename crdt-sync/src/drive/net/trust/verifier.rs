@@ -93,9 +93,9 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
         IpAddr::V6(address) => address.octets().to_vec(),
     });
     let of_its_kind = if address.is_some() { &server.ip_addresses } else { &server.dns_names };
-    let common = server.common_name.as_ref().filter(|_| of_its_kind.is_empty() && !is_constrained);
-    let dns_names = server.dns_names.iter().filter(|_| address.is_none() || !is_constrained);
-    let names = Vec::from_iter(dns_names.chain(common).map(|name| String::from_utf8_lossy(name).into_owned()));
+    let common = if of_its_kind.is_empty() && !is_constrained { server.common_name.as_ref() } else { None };
+    let dns_names = if address.is_none() || !is_constrained { &server.dns_names[..] } else { &[] };
+    let names = Vec::from_iter(dns_names.iter().chain(common).map(|name| String::from_utf8_lossy(name).into_owned()));
     let matches = |name: &String| match name.strip_prefix("*.") {
         Some(domain) => {
             address.is_none()

@@ -166,7 +166,11 @@ impl Mux {
             (&self.acceptor, switch.has_unaccepted()),
         ];
         drop(switch);
-        tasks.into_iter().filter(|(_, can_go_on)| *can_go_on).for_each(|(task, _)| task.wake());
+        for (task, can_go_on) in tasks {
+            if can_go_on {
+                task.wake();
+            }
+        }
         answer
     }
 

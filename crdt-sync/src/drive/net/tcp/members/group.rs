@@ -85,8 +85,11 @@ impl Observer for Listener {
 
     fn hear(&mut self, from: PeerId, bytes: &[u8], _: Steady) -> Option<bool> {
         // A frame may hold far more than a message of the membership, and many of them may wait.
-        let queue = self.queue().filter(|_| bytes.len() <= BYTES_MAX)?;
-        queue.offer(Input::Heard(from, bytes.to_vec()));
+        if bytes.len() <= BYTES_MAX
+            && let Some(queue) = self.queue()
+        {
+            queue.offer(Input::Heard(from, bytes.to_vec()));
+        }
         None
     }
 
@@ -130,7 +133,9 @@ impl Group {
         let mut table = Table::new(&membership, since, random(), now);
 
         // Tell the table of the links that are open already, and whether the store had edits when it was opened.
-        core.ends().into_iter().for_each(|(link, replica)| table.handle(Input::Opened(link, replica), now));
+        for (link, replica) in core.ends() {
+            table.handle(Input::Opened(link, replica), now);
+        }
         if core.read(|replica| replica.had_data()) {
             table.handle(Input::HasData, now);
         }
@@ -158,13 +163,17 @@ impl Group {
     /// Feeds the table with inputs and carries out its actions, until the node has left the group or is closed. `due`
     /// is the table's next deadline.
     async fn run(mut self, mut due: Option<Steady>) {
-        while let Some(at) = due.filter(|_| !self.core.is_closed()) {
+        while let Some(at) = due
+            && !self.core.is_closed()
+        {
             let inputs = timeout(at - self.core.now().steady, self.queue.take()).await.unwrap_or_default();
             if self.core.is_closed() {
                 return;
             }
             let now = self.core.now().steady;
-            inputs.into_iter().for_each(|input| self.table.handle(input, now));
+            for input in inputs {
+                self.table.handle(input, now);
+            }
             while self.tasks.try_join_next().is_some() {}
             due = self.act();
         }

@@ -282,7 +282,10 @@ impl Table {
             // The newcomer closes the link. To close it here would drop the answer.
             Err(Dropped::Full) => return self.actions.push_back(Action::Send(from, FULL.to_vec())),
             Err(Dropped::Invalid) => {
-                if let Some(addr) = link.addr.filter(|_| link.was_dialled && bytes == FULL) {
+                if link.was_dialled
+                    && bytes == FULL
+                    && let Some(addr) = link.addr
+                {
                     self.entries.entry(addr).or_default().is_full = true;
                     self.close(|link| link.addr == Some(addr));
                 }
@@ -471,7 +474,7 @@ impl Table {
         let entry = self.entries.entry(address).or_default();
         entry.status = status;
         let replica = entry.replica.take();
-        entry.lost_replica = replica.or(entry.lost_replica).filter(|_| status != Status::Unknown);
+        entry.lost_replica = if status == Status::Unknown { None } else { replica.or(entry.lost_replica) };
         self.actions.extend(replica.map(|replica| Action::Report(event(Member { address, replica }))));
         // Close the links to this address, and those of this replica that have no address yet. A link to another
         // address stays, as the replica may have come back there.
@@ -511,7 +514,9 @@ impl Table {
                 self.actions.push_back(Action::Report(MemberEvent::Joined(Member { address, replica })));
             }
         }
-        replaced.into_iter().for_each(|earlier| self.note_gone(Some(earlier)));
+        for earlier in replaced {
+            self.note_gone(Some(earlier));
+        }
     }
 
     /// Adds entries for the addresses of the seeds, evicts the oldest lost members beyond the limit, and drops entries
@@ -523,7 +528,9 @@ impl Table {
 
         // This sorts by the time of the loss, so the most recently lost members are kept.
         lost.sort_unstable_by_key(|entry| entry.status);
-        lost.into_iter().rev().skip(self.members_max).for_each(|entry| entry.status = Status::Unknown);
+        for entry in lost.into_iter().rev().skip(self.members_max) {
+            entry.status = Status::Unknown;
+        }
         self.entries.retain(|addr, entry| entry.status != Status::Unknown || entry.is_dialling || seeds.contains(addr));
         for addr in &seeds {
             self.entries.entry(*addr).or_default();
@@ -583,7 +590,13 @@ impl Table {
         // At any address but a seed, a misfit is somebody else's process, and says nothing about this node.
         let is_full = std::mem::take(&mut entry.is_full);
         entry.was_full = is_full;
-        entry.refusal = if is_full { Some(ErrorKind::Busy) } else { refusal.filter(|_| is_seed) };
+        entry.refusal = if is_full {
+            Some(ErrorKind::Busy)
+        } else if is_seed {
+            refusal
+        } else {
+            None
+        };
         if is_full || self.search_ends.is_some() {
             self.shut_out_by = entry.refusal.or(self.shut_out_by);
         }
@@ -601,8 +614,11 @@ impl Table {
     /// so there only gossip shows that.
     fn review_refusals(&mut self) {
         for (addr, (_, link)) in &self.routes {
-            if let Some(entry) = self.entries.get_mut(addr).filter(|_| link.replica.is_some()) {
-                entry.refusal.take_if(|_| !entry.was_full || link.has_gossiped);
+            if link.replica.is_some()
+                && let Some(entry) = self.entries.get_mut(addr)
+                && (!entry.was_full || link.has_gossiped)
+            {
+                entry.refusal = None;
             }
         }
         if self.count_peers() > 0 {

@@ -64,7 +64,10 @@ impl Flight {
         self.bytes += bytes;
         self.is_unanswered |= self.pings.is_empty();
         let is_first_flight = self.is_unanswered && !self.is_measured && self.bytes >= FIRST_LIMIT;
-        let measures = self.pings.front().filter(|_| is_first_flight).map(|first| self.bytes - first.bytes);
+        let measures = match self.pings.front() {
+            Some(first) if is_first_flight => Some(self.bytes - first.bytes),
+            _ => None,
+        };
         self.is_measured |= measures.is_some();
         self.pings.push_back(Ping { at, bytes, is_first: self.pings.is_empty(), measures });
     }

@@ -46,7 +46,12 @@ impl Switch {
     /// Opens a channel under the next number, and queues the packet that announces it. Returns `None` if the socket is
     /// over, or the numbers are used up.
     pub(super) fn open(&mut self, label: Label) -> Option<u32> {
-        self.newest = self.newest.checked_add(1).filter(|_| !self.is_over)?;
+        debug_assert!(!self.is_server, "only a client opens channels");
+        if self.is_over {
+            return None;
+        }
+
+        self.newest = self.newest.checked_add(1)?;
         self.lanes.insert(self.newest, Lane::new(self.buffers.empty()));
         self.control.push(Packet::Open(label).encode(self.newest));
         Some(self.newest)
@@ -77,7 +82,9 @@ impl Switch {
 
     pub(super) fn finish(&mut self, end: &End) {
         self.is_over = true;
-        self.lanes.values_mut().for_each(|lane| lane.finish(end.clone()));
+        for lane in self.lanes.values_mut() {
+            lane.finish(end.clone());
+        }
     }
 
     pub(super) fn is_server(&self) -> bool {
