@@ -1,8 +1,8 @@
 //! A store in one file, with the embedded database `redb`.
 //!
-//! The *marker* is a file beside the store, and the *memo* a note in the computer's memory. Both repeat a random number
-//! from the store and its count of commits, to reveal a store that was copied or put back. The *log* holds *records*,
-//! the edits as peers get them, each under the first of its dots.
+//! [`restore_marker`](super::restore_marker) reveals a store that was copied or put back. The log has each record under
+//! the first of its dots. Each row of data ends with a checksum, its *seal*. The *sum* is the count and the added
+//! hashes of the rows of all tables but the log, and reveals lost rows.
 
 mod backup;
 #[cfg(test)]

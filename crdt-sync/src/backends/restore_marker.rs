@@ -1,8 +1,9 @@
 //! Tells whether the file of a store was copied or put back: by a marker beside it, and by a memo in the computer's memory.
 //!
 //! The *marker* is a random number that is kept both in the store and in that file. The file also keeps the previous
-//! one. A loaded store without `marker` makes its replica take a fresh id. One without `is_newest` makes it write under
-//! a fresh id until its peers have confirmed that no edits are missing.
+//! one. The *memo* has the marker and the count of commits in the computer's memory, so it survives when a whole volume
+//! is put back. A loaded store without `marker` makes its replica take a fresh id. One without `is_newest` makes it
+//! write under a fresh id until its peers have confirmed that no edits are missing.
 
 mod marker;
 mod memo;

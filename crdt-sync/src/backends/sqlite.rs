@@ -6,8 +6,8 @@
 //! New entries of all documents go to one *journal*, and a *sweep* later moves them to the chunks of their documents.
 //! The *tail* of a document is its rows in the journal, which are indexed in memory.
 //!
-//! A relay *locks* a document to become its only writer. The lock says whether the document may be a *copy*, whose
-//! replica must not go on under the stored id. The *reserve* is a file that keeps disk space free for deletions.
+//! A relay locks a document to become its only writer. The lock says whether the document may be a copy, whose replica
+//! must not go on under the stored id. The *reserve* is a file that keeps disk space free for deletions.
 
 mod catalog;
 mod cluster;

@@ -3,10 +3,6 @@
 //! An *input* is one call of the replica under the driver's lock. After each input the driver *drains* the replica: it
 //! hands batches to the disk, frames to links, and events to whoever waits, and sets the timer. In a relay, an idle
 //! replica may *sleep*: it drops its data from memory, and keeps its links.
-//!
-//! The *machine* is the replica with all else under that lock. A *batch* is one write to the store, and its *ticket*
-//! numbers it. A *call* is a request that waits for an answer of the replica. *Observers* are higher layers, such as
-//! presence, and *followers* watch one path of the data.
 
 pub(crate) mod any;
 #[cfg_attr(not(feature = "relay"), path = "core/without_relay/aside.rs")]

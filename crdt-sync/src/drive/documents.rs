@@ -8,8 +8,7 @@
 //! running.rs    its node, link and status       sender.rs     sends the edits of closed documents
 //! ```
 
-// The `Registry` tracks which documents are open, and which are *unsent*: have edits that the server lacks. A *claim*
-// is the sole right to one document in the store.
+// The `Registry` tracks which documents are open, and which are *unsent*: have edits that the server lacks.
 
 mod conflicts;
 mod data;

@@ -27,8 +27,10 @@
 //! `crdt_sync_engine_` and then `published_bytes`, `received_bytes`, `parcels`, `snapshots`, `requests`, `gone`, `refused` or
 //! `errors`. The histogram `crdt_sync_engine_behind_seconds` samples [`Status::behind`].
 
-// A *ride* is one node's connection to a log. The node sees it as a *hint link*, which carries frames with edits and
-// acknowledges nothing. A *parcel* is an export of the edits that the log lacks.
+// A *ride* is one node's connection to a log. The node sees it as a hint link, which carries frames with edits and
+// acknowledges nothing. Beside those frames, a node appends *notes*: a parcel with the edits that the log lacks, a
+// request for those that the node lacks, or a snapshot, which is a parcel of the whole state that replaces the older
+// messages.
 
 mod cursor;
 mod ledger;

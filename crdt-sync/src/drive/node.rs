@@ -1,7 +1,6 @@
 //! The node: a replica with its store, clock and links.
 //!
-//! A *ticket* numbers a write to the store, and is *durable* once that write is on disk. A *migration* fills new fields
-//! of the data from old ones. Its edits are made as a separate state, which is then merged.
+//! A migration makes its edits as a separate state, which is then merged.
 
 pub(crate) mod acking;
 pub(crate) mod any;

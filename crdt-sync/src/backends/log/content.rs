@@ -1,10 +1,6 @@
 //! Replays the stored entries of a document into its content, and turns that content into the fewest entries again.
 //!
-//! An entry holds one batch of changes. The content has the *rows* of the data, the sets of dots, and the *log* of
-//! records.
-//!
-//! A *record* is one replica's edits as they are sent to peers. *Staged* rows wait for the end of a repair, and the
-//! *cursor* says how far an external message log was read.
+//! An entry holds one batch of changes. The content has the rows of the data, the sets of dots, and the log of records.
 
 use crdt_core::Document;
 use crdt_core::clocks::DotSet;

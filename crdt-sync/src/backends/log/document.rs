@@ -1,12 +1,10 @@
 //! One document in a backend, as the store of its replica.
 //!
-//! A document is a run of numbered *entries*, each with one batch. New ones are appended. A *compaction* replaces them
-//! all by fewer entries with the same effect. Writes return before they are durable, and only one is under way at a
-//! time. After a failed write, all further calls fail.
+//! New entries are appended. Writes return before they are durable, and only one is under way at a time. After a failed
+//! write, all further calls fail.
 //!
-//! A batch changes the *rows* of the data and the *log* of records, which are edits as peers get them. The *outline* is
-//! an index of the entries in memory. When a document is locked, the backend gives a *verdict* on whether its store may
-//! be an older copy; the replica then decides whether it can keep its id. An *engine* is an external message log.
+//! When a document is locked, the backend says whether its store may be an older copy. The replica then decides whether
+//! it can keep its id.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

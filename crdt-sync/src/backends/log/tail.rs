@@ -1,5 +1,5 @@
-//! Chooses the records of the log that a snapshot keeps. A *record* holds some edits of one replica, or one commit.
-//! Comparing states brings a peer all edits, but some questions need a record:
+//! Chooses the records of the log that a snapshot keeps. Comparing states brings a peer all edits, but some questions
+//! need a record:
 //!
 //! - A client that got no answer to a commit learns its outcome from the record in its slot.
 //! - A peer that is a few edits behind is served from the newest records.

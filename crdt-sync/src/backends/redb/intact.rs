@@ -1,7 +1,6 @@
 //! Recovers the entries of a damaged file that a checksum proves to be intact.
 //!
-//! An *entry* is the stored value under one dot. In the current format each row ends with a checksum, its *seal*. Rows
-//! of the older format 2 have none, so they count only if a record of the log, which has a hash, confirms them.
+//! Rows of the older format 2 have no seal, so they count only if a record of the log, which has a hash, confirms them.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,8 +1,4 @@
 //! Reads the tables of a store, and verifies them.
-//!
-//! Each row of data ends with a checksum, its *seal*, except in the older format `Unsealed`. The *sum* is the count and
-//! the added hashes of the rows of all tables but the log, and reveals lost rows. The *marker* is a file beside the
-//! store that reveals a store which was copied or put back.
 
 use std::io;
 use std::path::Path;

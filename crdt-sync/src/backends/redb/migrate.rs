@@ -8,7 +8,7 @@
 //! an interrupted attempt left may therefore be stale, and is made again. Unlike a new file under the old name, this keeps
 //! the lock, the owner and the links of the file.
 //!
-//! Format 2 has no checksums of its own. The current one adds a *seal* to each entry, and a *sum* over all rows.
+//! Format 2 has no checksums of its own. The current one adds a seal to each entry, and a sum over all rows.
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,6 @@
 //! What lies in which table, and how a batch changes it.
 //!
-//! The *sum* is the count and the added hashes of the rows of all tables but the log, and reveals lost rows. A `Summed`
-//! table tracks how its writes change it. Each row of data also ends with a checksum of its own, its *seal*.
+//! A `Summed` table tracks how its writes change the sum.
 
 use crdt_core::codec::Canonical as _;
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};

@@ -1,9 +1,8 @@
 //! The file beside the store, by which a store that was copied or put back is found out.
 //!
-//! The *marker* is a random number that the store has inside, too. The file holds it, the one before it, what tells
-//! this file from a copy of it, and how many commits the store had. A store may be an older copy if it comes without
-//! the file, with a copy of it, or with fewer commits than it says. Its replica must then take a fresh id, or it could
-//! use a dot twice.
+//! The file holds the marker, the one before it, what tells this file from a copy of it, and how many commits the store
+//! had. A store may be an older copy if it comes without the file, with a copy of it, or with fewer commits than it
+//! says. Its replica must then take a fresh id, or it could use a dot twice.
 //!
 //! Three things tell a copy. The inode; the moment at which the file was made, as a file system gives the inode of a file
 //! that is gone to the next one; and the moment of its last change, which is that of its last line unless somebody else

@@ -1,7 +1,4 @@
 //! The marker and the memo together, for a store of many documents.
-//!
-//! The *marker* is a random number that is kept both in the store and in a file beside it, with the count of commits.
-//! The *memo* has the same two numbers in the computer's memory, so it survives when a whole volume is put back.
 
 use std::io;
 use std::path::Path;

@@ -2,8 +2,7 @@
 //!
 //! A relay adds them when it opens a store of format 1. Commands work on either format, as an earlier release may be running.
 //!
-//! A *tombstone* marks a deleted document, so that it is not made again. A value is *sealed* with a checksum. The
-//! *tails* are an index of the entries that are still in the journal.
+//! A deleted document leaves a tombstone, so that it is not made again.
 
 use super::file::{VERSION, broken, fault};
 use super::rows::{seal, unseal};

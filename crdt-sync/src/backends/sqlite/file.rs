@@ -1,7 +1,7 @@
 //! The file of the store: making it, connecting to it, and the lock of the relay that runs on it.
 //!
-//! The *log* here is SQLite's write-ahead log. The *marker* is a file beside the store that counts its commits, and so
-//! shows if some are missing.
+//! The log here is SQLite's write-ahead log. The marker beside the store counts its commits, and so shows if some are
+//! missing.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};

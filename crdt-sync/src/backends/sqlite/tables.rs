@@ -1,13 +1,11 @@
 //! The tables, in one transaction.
 //!
-//! New entries of all documents go to the end of the journal. It has no index, so a flush writes a few pages however many documents
-//! it serves. A *sweep* moves them to the chunks of their documents, and empties the journal.
+//! The journal has no index, so a flush writes a few pages however many documents it serves. A sweep empties it.
 //!
-//! The *tail* of a document is its rows in the journal. Its *head* is the row that says which numbers its chunks hold.
+//! A *chunk* is a row with consecutive entries, and a document's *head* is the row that says which numbers its chunks
+//! hold.
 //!
-//! An *entry* is one numbered batch of a document's changes, with a checksum. A *chunk* is a row with consecutive
-//! entries. A large compaction *stages* its new chunks over several transactions, and they count only once the head
-//! names them.
+//! A large compaction writes its new chunks over several transactions, and they count only once the head names them.
 
 mod streaming;
 

@@ -1,12 +1,9 @@
 //! The thread that writes the store. It applies all changes that wait in one transaction, called a *flush*.
 //!
-//! New entries go to a journal, which a *sweep* moves to the chunks of their documents. Each opening of the store draws
-//! a random *marker*. The *witness* keeps it outside the store, with the count of commits, to detect a store that was
-//! copied or put back.
+//! Each opening of the store draws a new marker, which the `Witness` keeps outside the store.
 //!
-//! A document's *head* says which entries it has, and which opening of the store has locked it (its *holder*). The
-//! store's *epoch* grows whenever it may have been put back. Comparing that with the epoch in a head gives the
-//! *verdict* on whether the document's replica may keep its id.
+//! A document's head says which opening of the store has locked it. The store's *epoch* grows whenever it may have been
+//! put back. Comparing that with the epoch in a head tells whether the document's replica may keep its id.
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};

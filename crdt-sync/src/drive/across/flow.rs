@@ -2,9 +2,6 @@
 //!
 //! The home prepares first, and forgets a committed transaction last. So if a scope holds a part of a transaction that the home
 //! does not know, that transaction is aborted.
-//!
-//! A *scope* is one replicated document that takes part. The *home* is the first of them, and stores the decision. A
-//! *recovery* finishes a transaction that its coordinator has left open.
 
 /// The place of the home among the scopes of a transaction.
 pub(super) const HOME: usize = 0;

@@ -2,9 +2,6 @@
 //!
 //! Only one thread has the store at a time. It lies in the queue while it is idle, and whoever adds work takes it from
 //! there.
-//!
-//! A *batch* is one write of the replica, and its *ticket* numbers it. An *errand* is any other closure that needs the
-//! store. A *sleeping* replica has dropped its data from memory, and loads it again on demand.
 
 #[cfg(feature = "relay")]
 mod relay;

@@ -1,7 +1,4 @@
 //! Handles the events of the replica: the driver reacts to each, and passes it on to observers and subscribers.
-//!
-//! A *call* is a request that waits for an answer of the replica. *Observers* are higher layers, such as presence, and
-//! *gossip* is their own traffic on the links. A *ticket* numbers a write to the store.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Counts the *homes* of a node: the servers that it keeps connecting to.
 //!
-//! *Voters* are the replicas that answer quorum reads and decide commits. A node that has none configured learns them
-//! from its homes. So a call that needs voters waits for the homes, also while their links are down.
+//! A node that has no voters configured learns them from its homes. So a call that needs voters waits for the homes,
+//! also while their links are down.
 
 use std::sync::Arc;
 

@@ -1,7 +1,4 @@
 //! The calls by which a node reaches its replica.
-//!
-//! An *input* runs a closure under the node's lock, and then hands on the batches, frames and events that it has
-//! caused.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -1,6 +1,6 @@
 //! The queue of frames that one link has still to send.
 //!
-//! To *close* a link lets the queued frames leave. To *cut* it drops them.
+//! A link that is closed lets the queued frames leave, and one that is cut drops them.
 
 #[cfg(feature = "relay")]
 mod relay;

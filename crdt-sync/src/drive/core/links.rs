@@ -1,7 +1,4 @@
 //! Adds and removes the links of a node, and passes their frames to the replica.
-//!
-//! *Observers* are higher layers, such as presence. Methods that lock *without waking* also work while a relay has
-//! dropped an idle replica's data from memory.
 
 use super::any::AnyReplica;
 use super::link::Outgoing;

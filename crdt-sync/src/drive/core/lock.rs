@@ -1,7 +1,4 @@
 //! The lock around the machine. It notices a thread that would wait for itself.
-//!
-//! The *machine* is the replica with the driver's state around it. In a relay, an idle replica may *sleep*: it drops
-//! its data from memory, and waking it loads that from the store.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};

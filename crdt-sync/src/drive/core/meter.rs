@@ -2,8 +2,7 @@
 //!
 //! They are fed from the machine's [`Stats`] after each input. Several nodes in one process add up.
 //!
-//! The *lag* counts the own edits that the slowest peer is not known to have. *Parked* records wait for their causes. A
-//! *sleeping* replica has dropped its data from memory.
+//! The *lag* counts the own edits that the slowest peer is not known to have.
 
 use core::time::Duration;
 

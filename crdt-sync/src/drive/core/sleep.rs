@@ -7,9 +7,7 @@
 //! Frames that need the data wait inside the replica, the links stop reading, and the owner is [told](OnNeed). A task that needs
 //! the data awaits [`keep_awake`](Driver::keep_awake). Any other caller blocks in `lock`.
 //!
-//! The *owner* is the part of the relay that has opened the document, and decides when it may load. An *input* is one
-//! call of the replica under the node's lock. To *hold* a replica is to keep it from sleeping. *Observers* are higher
-//! layers, such as presence, and *followers* watch one path of the data.
+//! The *owner* is the part of the relay that has opened the document, and decides when it may load.
 
 mod resident;
 #[cfg(test)]

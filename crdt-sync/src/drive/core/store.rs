@@ -3,8 +3,7 @@
 //! Each batch for the store has a [`Ticket`], and tickets become durable in order. A store is *stalled* if it has had
 //! work for a long time without answering.
 //!
-//! The replica gathers edits in an *open record*, and makes a batch of them when that is closed. A *sleeping* replica
-//! has dropped its data from memory, and loads it again on demand.
+//! The replica gathers edits in an open record, and makes a batch of them when that is closed.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};

@@ -1,6 +1,6 @@
 //! Wakes each link of a relay's document once for all that an input has to tell it, so that its socket is written once.
 //!
-//! A *turn* is one input of the replica with all its output. A *push* is a frame with new edits.
+//! A *turn* is one input of the replica with all its output.
 //!
 //! ```text
 //! socket's thread: read, merge, queue the batch ─► store's writer: flush ─► socket's thread: encode, write each socket
@@ -8,9 +8,6 @@
 //!
 //! Under load, edits that follow each other closely share a batch. Presence then waits for the edit that it points into, and
 //! leaves in the same write. A quiet relay holds nothing back.
-//!
-//! *Gossip* is a frame that is not stored, such as presence. A *batch* is one write to the store, whose edits are then
-//! pushed together.
 
 #[cfg(feature = "tcp")]
 mod answer;

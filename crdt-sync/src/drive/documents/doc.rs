@@ -1,6 +1,4 @@
 //! An open document.
-//!
-//! A *seed* is initial content that counts once, however many devices add it. A *ticket* numbers a write to the store.
 
 use std::borrow::Cow;
 use std::cell::Cell;

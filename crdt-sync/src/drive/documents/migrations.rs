@@ -1,6 +1,4 @@
 //! The migrations of an open document. Its versions go through them, too.
-//!
-//! A *migration* fills new fields from old ones, and a *version* is a saved state of the document.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

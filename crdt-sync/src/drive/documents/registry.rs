@@ -1,7 +1,4 @@
 //! Which documents are open, and which are unsent. No other lock is taken while this state is locked.
-//!
-//! A document is *unsent* if it has edits that the server lacks. The *sender* is the task that delivers those of closed
-//! documents.
 
 use std::any::Any;
 use std::collections::BTreeMap;

@@ -1,12 +1,9 @@
 //! Runs the node of an open document, connects it to the server, and derives its status.
 //!
-//! A document is opened by the application, or in the background by the *sender*, which delivers the unsent edits of
-//! closed documents.
+//! A document is opened by the application, or in the background by the sender.
 //!
-//! A *claim* is the sole right to a document in the store. A document is *unsent* if it has edits that the server
-//! lacks. *Unheard* conflicts arose in the background, and are stored until an application watches. The *edit* of a
-//! conflict is the bytes from which it can be written again. A `Status` is ordered from best to worst, so `max` picks
-//! the worse one.
+//! *Unheard* conflicts arose in the background, and are stored until an application watches. A `Status` is ordered from
+//! best to worst, so `max` picks the worse one.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

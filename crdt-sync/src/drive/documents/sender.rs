@@ -1,7 +1,7 @@
 //! Sends the edits of closed documents. It opens them without their types.
 //!
-//! A document is *unsent* if it has edits that the server lacks. The registry lists those, each with its last failed
-//! attempt, and counts in `wakes` how often this task was asked to look again.
+//! The registry lists the unsent documents, each with its last failed attempt, and counts in `wakes` how often this
+//! task was asked to look again.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

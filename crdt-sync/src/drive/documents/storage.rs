@@ -1,9 +1,6 @@
-//! Stores the documents of a device in one SQLite file, and tracks which of them are *unsent*: have edits that the
-//! server lacks.
+//! Stores the documents of a device in one SQLite file, and tracks which of them are unsent.
 //!
 //! Each unsent document has a *mark* in the store's table of what is due, so that it is sent after a restart, too.
-//!
-//! A *claim* is the sole right to a document in the store. *Unheard* conflicts arose while a closed document was sent.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

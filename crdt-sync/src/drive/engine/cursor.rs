@@ -1,5 +1,4 @@
-//! The *cursor*: a node's place in the log of a message system. It is stored, so that a restart need not read all of
-//! the log again.
+//! A node's place in the log of a message system. It is stored, so that a restart need not read all of the log again.
 
 use std::sync::Arc;
 

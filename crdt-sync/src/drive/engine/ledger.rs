@@ -4,7 +4,7 @@
 //! node has beyond these dots is what it has to append.
 //!
 //! The node's *gaps* are the dots that it wants, the messages that it has missed, and the records that wait for their
-//! causes. A *request* in the log asks the other nodes to append again what its author lacks.
+//! causes.
 
 use std::sync::Arc;
 use std::time::Instant;

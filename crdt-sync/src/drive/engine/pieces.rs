@@ -1,5 +1,5 @@
-//! Reassembles notes from their pieces. A *note* is what a node appends to the log. One that is too long for a message
-//! is cut into pieces. Pieces of several nodes may alternate, and a node may die half-way.
+//! Reassembles notes from their pieces. A note that is too long for a message is cut into pieces. Pieces of several
+//! nodes may alternate, and a node may die half-way.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

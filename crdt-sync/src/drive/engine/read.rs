@@ -2,10 +2,6 @@
 //!
 //! The [`Ledger`] tracks which edits the log holds, and how far the node has read. A message has frames with records,
 //! or a piece of a [`Note`]. A note is a parcel of edits, or a request for those that some node lacks.
-//!
-//! A *parcel* is an export of the edits beyond some `base`. A *snapshot* is a parcel of the whole state that replaces
-//! the older messages. A *gap* is something in the log that the node has missed, and will request again. The node takes
-//! frames as *hints*, which it neither acknowledges nor answers.
 
 use xxhash_rust::xxh3::xxh3_64;
 

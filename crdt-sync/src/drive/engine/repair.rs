@@ -1,11 +1,9 @@
-//! Repairs the log. Beside its records, a node appends three kinds of *notes*: parcels with the edits that the log
-//! lacks, requests for those that the node lacks, and snapshots that replace the older messages.
+//! Repairs the log, by appending parcels, requests and snapshots.
 //!
-//! The [`Ledger`] tracks which edits the log holds. All waits are multiples of the ride's *patience*.
+//! The [`Ledger`] tracks which edits the log holds. All waits are multiples of
+//! [`Ride::patience`](super::Ride::patience).
 //!
-//! A *ride* is one node's connection to the log, and its patience is how long the log may lack an edit. A *gap* is
-//! something in the log that the node has missed. An append counts as done only when the node has *read it back* from
-//! the log. Long notes are cut into *pieces*.
+//! An append counts as done only when the node has read it back from the log.
 
 use std::time::{Duration, Instant};
 

@@ -1,11 +1,5 @@
-//! The task of one *ride*, which connects a node to the log of a message system. It appends the node's frames and
-//! follows the log, each at its own pace.
-//!
-//! The [`Cursor`] is the node's place in the log. The [`Ledger`] tracks which edits the log holds. A long *note*, such
-//! as a snapshot, arrives in *pieces*.
-//!
-//! To *repair* the log is to append what it lacks, as a *parcel* of edits, or to request what the node lacks. The
-//! ride's *patience* is how long the log may lack an edit. `hint` is the node's link to the log.
+//! The task of one ride, which connects a node to the log of a message system. It appends the node's frames and follows
+//! the log, each at its own pace.
 
 use std::time::{Duration, Instant};
 

@@ -1,6 +1,4 @@
 //! What a ride tells the application, the log and the metrics.
-//!
-//! A *ride* is one node's connection to the log of a message system.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

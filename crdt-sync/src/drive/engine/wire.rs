@@ -1,7 +1,6 @@
 //! The bytes of the messages in a log; see "Logs of engines" in `PROTOCOL.md`.
 //!
-//! A message has either frames with edits, or one *piece* of a *note*. A note is a parcel of edits or a request for
-//! some, and may be too long for one message.
+//! A message has either frames with edits, or one piece of a note, which may be too long for one message.
 
 use crdt_core::clocks::DotSet;
 use crdt_core::codec::Canonical as _;

@@ -3,8 +3,8 @@
 //!
 //! Bytes and times come in as arguments; bytes to send, changes and the next deadline go out.
 //!
-//! A member that misses a probe is *suspected* for a while, and then declared down. The view holds at most
-//! `members_max` members, up or down, so that peers cannot make it grow without limit.
+//! A member that misses a probe is suspected for a while, and then declared down. The view holds at most `members_max`
+//! members, up or down, so that peers cannot make it grow without limit.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;

@@ -3,9 +3,8 @@
 //! [`listen`] has no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
 //! TLS. Clients reach `wss://` with the feature `tls`. With [`Endpoint::document`], many nodes share one socket to a relay.
 
-// A *link* carries the frames between two replicas, on a socket of its own or on a *channel* of a shared socket. A
-// `Route` says where to connect, and a `Greeting` what to tell the server. A *repair* is the exchange in which two
-// replicas find and send what the other lacks.
+// A link runs on a socket of its own, or on a *channel* of a shared socket. A `Route` says where to connect, and a
+// `Greeting` what to tell the server.
 
 mod alive;
 mod endpoint;

@@ -1,8 +1,4 @@
 //! Waits until other replicas acknowledge that they have edits on disk.
-//!
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it. A *dot* is the id of an edit: its replica, and a counter. A
-//! `Receipt` says which replicas have confirmed which dots.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,6 +1,4 @@
 //! A node without the type of its data: it starts, and it stops.
-//!
-//! A *batch* is one write to the store, and its *ticket* is the number by which one waits for it.
 
 use std::marker::PhantomData;
 use std::path::Path;

@@ -1,7 +1,4 @@
 //! Parcels: replicas that exchange what they lack without a link.
-//!
-//! A *parcel* is a string of bytes with edits, which can travel as a file. `carry` runs an export or import on the
-//! replica, unless the node is closed or its store has failed.
 
 use crdt_core::clocks::DotSet;
 

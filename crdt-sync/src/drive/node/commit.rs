@@ -1,14 +1,7 @@
 //! Commits: edits that take effect only if no other one came first.
 //!
-//! A commit runs its closure on the local state, and *proposes* the edit to the voters or the sequencer. If another
+//! A commit runs its closure on the local state, and proposes the edit to the voters or the sequencer. If another
 //! commit wins, the node runs the closure again on the newer state. The commits of one node take turns.
-//!
-//! The *voters* are the replicas that decide by majority which commit comes next. A *sequencer* is a database that
-//! decides in their place. A *dot* is the id of an edit: its replica, and a counter.
-//!
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store. `shown_with` returns the one
-//! that covers the present state, and `reach` waits until that is on disk.
 
 use std::collections::BTreeMap;
 use std::fmt;

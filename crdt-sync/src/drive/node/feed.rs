@@ -1,7 +1,4 @@
 //! The change feed of a node.
-//!
-//! The *feed* lists the changes of the data in order, and a *cursor* is a position in it. A *ticket* numbers a write to
-//! the store. `shown_with` returns the one that covers the present state, and `reach` waits until that is on disk.
 
 use std::time::Duration;
 

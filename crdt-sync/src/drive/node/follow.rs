@@ -1,8 +1,6 @@
 //! Subscriptions to one key or path.
 //!
-//! Each follower has a `Signal`, whose count the node raises for each write that concerns the path. A *ticket*
-//! numbers a write to the store. `shown_with` returns the one that covers the present state, and `reach` waits until
-//! that is on disk.
+//! Each follower has a `Signal`, whose count the node raises for each write that concerns the path.
 
 use std::fmt;
 use std::sync::Arc;

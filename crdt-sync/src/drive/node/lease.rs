@@ -8,9 +8,8 @@
 //! No wall clock decides. A holder counts its time from before the commit that gave it the lease. Who waits counts from when it
 //! saw that commit, which was later, and a tenth longer.
 //!
-//! A *commit* is an edit that takes effect only if no other commit came first. A holder is *silent* while its entry in
-//! the data stays the same, as each renewal changes it. The *term* is the holder's own view of how long it still has
-//! the lease. The *fence* is a number that grows from one holder to the next.
+//! A holder is *silent* while its entry in the data stays the same, as each renewal changes it. The *term* is the
+//! holder's own view of how long it still has the lease.
 
 mod term;
 

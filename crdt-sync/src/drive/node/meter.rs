@@ -1,6 +1,6 @@
 //! Reads, acknowledgements and commits, as numbers for a recorder of `metrics` (feature `metrics`).
 //!
-//! A consistency *level* can combine several guarantees, its *parts*. A label names only the most costly part.
+//! A level can combine several guarantees. A label names only the most costly one.
 
 use std::sync::OnceLock;
 

@@ -3,14 +3,8 @@
 //! A read waits until the local data meets the level, and runs its closure. Then it waits for the disk, and for others
 //! to confirm what it has seen if the level asks for that.
 //!
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store. `shown_with` returns the one
-//! that covers the present state, and `reach` waits until that is on disk.
-//!
-//! The *voters* are the replicas whose majority answers quorum reads and decides commits. A *sequencer* is a database
-//! that orders commits in their place. The *age* of the data is how far it may be behind that of the voters. A voter is
-//! *fenced* if another relay can take its store over. Only a new write to that store then proves that its data is still
-//! the newest.
+//! A voter is *fenced* if another relay can take its store over. Only a new write to that store then proves that its
+//! data is still the newest.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,10 +1,4 @@
 //! The other replicas of a scope: listing them, catching up with them, retiring them, and leaving them.
-//!
-//! To *retire* a replica is to declare it gone for good, so that the others stop waiting for it. A `Receipt` says
-//! which replicas have confirmed some edits. A *ticket* is the number by which one waits for a write to the store.
-//!
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it.
 
 use std::cell::Cell;
 use std::sync::Arc;

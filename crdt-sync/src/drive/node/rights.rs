@@ -1,8 +1,6 @@
 //! Rights to spend, fetched from whoever has them.
 //!
-//! The amount that a bounded counter has left is divided among the replicas as *rights*, and each spends only its own.
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it.
+//! Each replica spends only its own rights to what a bounded counter has left.
 
 use std::fmt;
 use std::sync::Arc;

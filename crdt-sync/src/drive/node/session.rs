@@ -1,11 +1,4 @@
 //! Sessions of clients at a node.
-//!
-//! A session remembers the *dots*, the ids of edits, that its client has written and read. Its *token* carries that to
-//! another node.
-//!
-//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store, and `reach` waits until that
-//! is on disk.
 
 use std::cell::Cell;
 use std::fmt;

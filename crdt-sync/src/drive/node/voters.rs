@@ -1,11 +1,7 @@
 //! Changes the voters of a running scope.
 //!
-//! A change begins with a commit that *seals* the present revision of the voters and names the new ones. It ends with
-//! the new voters in place, or is abandoned.
-//!
-//! The *voters* are the replicas that decide commits by majority. They are *settled* while no change is under way. A
-//! *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
-//! `calls.expect` returns the handle to await it.
+//! A change begins with a commit that seals the present revision of the voters and names the new ones. It ends with the
+//! new voters in place, or is abandoned.
 
 use std::fmt;
 use std::sync::Arc;

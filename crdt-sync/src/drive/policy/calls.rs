@@ -1,7 +1,7 @@
 //! Reads and writes that follow a policy.
 //!
-//! A policy lists the consistency *levels* for reads, the wanted one first. It also says when a write is done, and what
-//! calls do while most voters are out of reach (`CutOff`).
+//! A policy lists the levels for reads, the wanted one first. It also says when a write is done, and what calls do
+//! while most voters are out of reach (`CutOff`).
 
 use std::fmt;
 use std::time::{Duration, Instant};

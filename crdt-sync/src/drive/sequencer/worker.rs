@@ -1,12 +1,11 @@
 //! The thread that talks to the sequencer. It ends soon after its node.
 //!
-//! The sequencer keeps a log with one *entry* for each commit, numbered by the commit's last dot. The *head* is the
-//! highest number. The *slot* after the head goes to the first node that appends for it. This thread appends the
-//! replica's proposals, and applies the entries of others.
+//! The sequencer keeps a log with one entry for each commit, numbered by the commit's last dot. The slot after the
+//! highest number, the head, goes to the first node that appends for it. This thread appends the replica's proposals,
+//! and applies the entries of others.
 //!
-//! A *dot* is the id of an edit, and the dots of commits count up without gaps. A *proposal* is a commit of this
-//! replica that has no slot yet. Its *causes* are the ordinary edits that it depends on. Commits also arrive from
-//! peers, by a *repair*. The node's callers tell this thread through `Wishes` that they wait.
+//! The dots of commits count up without gaps. Commits also arrive from peers, by a repair. The node's callers tell this
+//! thread through `Wishes` that they wait.
 
 use std::sync::Arc;
 use std::thread;

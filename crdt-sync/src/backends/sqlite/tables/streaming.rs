@@ -1,7 +1,6 @@
 //! Reads and writes a document one entry at a time, so that it need not fit in memory.
 //!
-//! An *entry* is one numbered batch of a document's changes. Older ones lie in chunks, which the document's *head*
-//! names. The newest, its *tail*, lie in a journal that all documents share.
+//! Older entries lie in the chunks that the document's head names, and the newest in the journal.
 
 use super::{Tables, Tails};
 use crate::backends::log::{Each, Stored, Trust};

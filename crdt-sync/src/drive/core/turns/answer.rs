@@ -1,7 +1,7 @@
 //! Brings the store's answer to a short edit back to the async runtime that has read the edit from its socket.
 //!
-//! The *answer* is the ticket of a write that has become durable. Normally a *worker*, a thread of the node's pool,
-//! reports it to the replica. For a short edit, waking one costs more than the work.
+//! Normally a worker reports to the replica that a write has become durable. For a short edit, waking one costs more
+//! than the work.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Reads a stream with the pull consumer of `async-nats`. The server sends only what was asked for, so a slow node needs no more memory.
 //!
 //! A *batch* is what one request to the server brings. A *page* is what has arrived when the reader of the log asks for
-//! more. A *ride* is the task that reads those pages for a node.
+//! more.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

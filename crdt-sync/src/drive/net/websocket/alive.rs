@@ -7,7 +7,7 @@
 //! On a slow line a ping waits behind all that was sent before it, in buffers that nobody here sees. So a silence begins only
 //! when the slowest line would have brought all of that.
 //!
-//! The socket's read buffer also counts in an *account*, by which a relay limits its memory (`buffers.rs`).
+//! The socket's read buffer also counts in the account by which a relay limits its memory (`buffers.rs`).
 
 use std::io;
 use std::pin::Pin;

@@ -6,8 +6,8 @@
 //! Channel ◄─► Lane ─┘
 //! ```
 //!
-//! A `Channel` is used like a socket of its own. Its lane holds its queues, and the `Switch` routes *packets* between
-//! the lanes and the socket, without any I/O.
+//! A `Channel` is used like a socket of its own. Its lane holds its queues, and the `Switch` routes packets between the
+//! lanes and the socket, without any I/O.
 
 mod channel;
 mod flight;

@@ -1,6 +1,4 @@
 //! One socket for all links to a server, if that server has channels.
-//!
-//! A *channel* carries one link, and is opened with a [`Label`] that names its document.
 
 use std::io;
 use std::sync::Arc;

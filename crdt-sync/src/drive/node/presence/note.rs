@@ -1,6 +1,6 @@
 //! One message of presence. `PROTOCOL.md` describes its bytes.
 //!
-//! A *run* is one opening of a presence. It repeats its state in *beats*, with growing numbers.
+//! Each run of a presence (`room.rs`) repeats its state with growing numbers.
 
 use std::time::Duration;
 

@@ -2,8 +2,6 @@
 //!
 //! A *run* is one opening of a presence, with a random name. Each run repeats its state in *beats*, three times within
 //! the timeout, and answers a newcomer early. Whoever is silent for the timeout is forgotten.
-//!
-//! A *presence* is a short-lived state that a replica shows to the others, such as a user's cursor. It is never stored.
 
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,8 @@
 //! The task of a group. It resolves seeds, dials, and passes inputs and actions between the node and the table of members.
 //!
-//! The [`Table`] makes all decisions without I/O. *Seeds* are the host names at which the node looks for the first
-//! members.
+//! The [`Table`] makes all decisions without I/O.
 //!
-//! A *group* is the nodes that have found each other in this way. At the start, a node *searches* for members, and does
-//! not count as caught up until that has ended.
+//! At the start, a node searches for members, and does not count as caught up until that has ended.
 
 #[cfg(test)]
 mod tests;

@@ -2,9 +2,6 @@
 //!
 //! The address is proven only for a link that was dialled. A peer that has dialled states its own address, and is believed
 //! unless somebody else was reached there.
-//!
-//! *Gossip* is the messages of the membership protocol. A *seed* is a configured address at which to look for the
-//! group.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

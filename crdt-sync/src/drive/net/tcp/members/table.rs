@@ -13,12 +13,11 @@
 //! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
 //! A seed that only listens never gossips, so its link is closed only if it does not answer the replica.
 //!
-//! [`Swim`] decides by *gossip* who is a member, and probes one member in each interval. A *seed* is a configured
-//! address at which to look for the group. A *lost* member has stopped answering without a farewell, or this node has
-//! long had no link to it.
+//! [`Swim`] decides by gossip who is a member, and probes one member in each interval. A *lost* member has stopped
+//! answering without a farewell, or this node has long had no link to it.
 //!
-//! The node passes each `Input` in, and carries out the `Action`s that come back. A *route* is the link that is
-//! used for an address. To *retire* a replica is to declare it gone for good, so that the others stop waiting for it.
+//! The node passes each `Input` in, and carries out the `Action`s that come back. A *route* is the link that is used
+//! for an address.
 
 #[cfg(test)]
 mod tests;

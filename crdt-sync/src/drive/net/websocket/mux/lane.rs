@@ -1,6 +1,6 @@
 //! The queues and the flow control of one channel on a shared socket.
 //!
-//! Messages travel in *pieces*. Each direction has a window of *credit*: a sender spends it on pieces, and the receiver
+//! Messages travel in pieces. Each direction has a window of credit: a sender spends it on pieces, and the receiver
 //! gives it back when they are read.
 
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! The messages of a shared socket, as `PROTOCOL.md` specifies them under *Channels*.
+//! The messages of a shared socket, as `PROTOCOL.md` specifies them under "Channels".
 
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
