@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crdt_core::{Counter, MvRegister, OrMap};
+use crdt_sync::drive::Data;
 use crdt_sync::drive::tcp::Service;
-use crdt_sync::drive::websocket;
+use crdt_sync::drive::websocket::{self, Endpoint};
 use crdt_sync::relay::{Guest, Relay, RelayConfig};
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio_rustls::client::TlsStream;
@@ -85,12 +86,8 @@ pub(super) async fn closed(socket: &mut WebSocketStream<tokio::net::TcpStream>) 
 }
 
 /// Keeps a node connected to a relay, to which it shows `token`.
-pub(super) fn connect_as<S: crdt_sync::drive::Data>(
-    node: &Node<S>,
-    address: &str,
-    token: impl Into<String>,
-) -> crdt_sync::drive::tcp::Service {
-    websocket::connect_to(node, websocket::Endpoint::new(address).unwrap().fixed_token(token))
+pub(super) fn connect_as<S: Data>(node: &Node<S>, address: &str, token: impl Into<String>) -> Service {
+    websocket::connect_to(node, Endpoint::new(address).unwrap().fixed_token(token))
 }
 
 /// A client that shows a token, if any, and is in the document when this returns.
