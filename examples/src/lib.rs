@@ -21,10 +21,8 @@
 //! | `likes` | a count that says how old it may be, on three servers of which one drops out |
 //! | `garden` | an application's object around a replica: types of its own, and news in its own words |
 //! | `inspect` | a store on disk, readable, without the types that it was written with: [`inspect`](mod@inspect) |
-//! | `demo` | several replicas in processes of their own, an outage, a kill, and nothing lost: [`demo`] |
 //! | `market` | a market stall in browser tabs and native replicas, over a relay: [`market`] |
 
-pub mod demo;
 pub mod history;
 pub mod inspect;
 pub mod market;

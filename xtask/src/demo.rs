@@ -3,10 +3,6 @@
 //! pages in browsers without a window, and succeeds only if all end with the same data. With
 //! `--listen ADDRESS`, one that this machine has on a network, a phone there can open the page, too.
 //!
-//! `--headless` is the part without a browser: replicas in processes of their own, each with a durable store, linked over
-//! loopback TCP; a script of edits, an outage, a kill and a rejoin, which succeeds only if all digests are equal and
-//! no acknowledged edit is lost. `--endless` lets those replicas edit until Ctrl-C. Other options are that program's own.
-//!
 //! `--nats` plays the stall over a `nats-server`, which is killed and loses its store.
 
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -33,16 +29,12 @@ pub(crate) fn demo(arguments: &[String]) -> Outcome {
     match arguments.as_slice() {
         [] => match wasm::missing() {
             None => serve("127.0.0.1"),
-            Some(missing) => {
-                println!("The page can't be built: {missing}. This is the part without a browser:");
-                replicas(&["--headless"])
-            }
+            Some(missing) => Err(Failure::new(format!("the page can't be built: {missing}"))),
         },
         ["--check"] => check(),
         ["--nats"] => nats(),
         ["--listen", address] => serve(address),
-        ["--endless", options @ ..] => replicas(options),
-        options => replicas(options),
+        _ => Err(Failure::new("demo takes --check, --nats, or --listen with an address")),
     }
 }
 
@@ -132,12 +124,4 @@ fn nats() -> Outcome {
     println!("Building the scene. The first time, this takes at least 5 minutes of processor time.");
     let mut command = run::cargo(["run", "--locked", "--package", "crdt-examples", "--features", "nats"]);
     run::run(command.args(["--bin", "market", "--", "nats"]))
-}
-
-fn replicas(options: &[&str]) -> Outcome {
-    println!("Building the replicas. The first time, this takes about 5 minutes of processor time.");
-    let example = ["--package", "crdt-examples", "--bin", "demo", "--"];
-    // An optimised build would take minutes longer, to save two seconds of work.
-    let mut command = run::cargo(["run", "--locked"]);
-    run::run(command.args(example).args(options))
 }

@@ -56,8 +56,6 @@ usage: cargo xtask COMMAND
 
   demo [--check]                 a team workspace, and scenes at a market stall: prints the address to open; check:
                                  drives both in browsers without a window, with native replicas, and exits
-  demo --headless | --endless    replicas in processes of their own, with durable stores, over loopback TCP; headless: a
-                                 script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
   service [--nodes COUNT]        five or more processes of a service that share a rate limiter, sessions and flags by gossip
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
