@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crdt_core::estimate::karp_flatt;
 use crdt_core::lattice::merge_all;
-use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer};
+use crdt_core::textbook::*;
 
 type State = Causal<OrSet<u64>>;
 

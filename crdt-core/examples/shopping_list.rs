@@ -1,9 +1,10 @@
 //! A struct of CRDTs on two devices that exchange deltas as bytes: `cargo run --example shopping_list`.
 #![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
-use crdt_core::{Causal, DecodeError, Delta, Merge, MvRegister, OrSet, ReplicaId, Writer};
+use crdt_core::DecodeError;
+use crdt_core::textbook::*;
 
-crdt_core::fields! {
+fields! {
     /// The type of each field says what happens when two devices change it at the same time.
     struct Shopping { items: OrSet<String>, shop: MvRegister<String> }
 }

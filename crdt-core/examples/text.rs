@@ -1,7 +1,8 @@
 //! Two people type into one text at the same time: `cargo run --example text`.
 #![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
-use crdt_core::{Causal, Merge, ReplicaId, Text, Writer};
+use crdt_core::Text;
+use crdt_core::textbook::*;
 
 fn main() {
     let mut ada = Writer::new(ReplicaId::from_u128(1));

@@ -4,10 +4,8 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::Counter;
-use crdt_sync::drive::Node;
-use crdt_sync::drive::tcp::{self, Membership, Security};
-use crdt_sync::{Config, MemoryStorage, ScopeId};
+use crdt_sync::drive::tcp;
+use crdt_sync::service::*;
 use tokio::net::TcpListener;
 
 const NODES: usize = 5;

@@ -5,9 +5,8 @@ use std::error::Error;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use crdt_core::OrSet;
-use crdt_sync::drive::{Node, blocking};
-use crdt_sync::{Config, MemoryStorage, ScopeId};
+use crdt_sync::drive::blocking;
+use crdt_sync::service::*;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 

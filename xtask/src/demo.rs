@@ -70,9 +70,11 @@ fn start_stall(host: &str) -> Result<(Server, String), Failure> {
     wasm::build_other_files()?;
     page::build()?;
     // Quiet, so that the address of the workspace stays in view.
-    run::output(&mut cargo_build("crdt-examples", "market"))?;
-    let mut command = Command::new(program("market"));
-    Server::start(command.arg("serve").arg(page::folder()).arg(data().join("scenes")).args(["--listen", host]))
+    run::output(&mut cargo_build("crdt-examples", "example"))?;
+    let mut command = Command::new(program("example"));
+    Server::start(
+        command.args(["market", "serve"]).arg(page::folder()).arg(data().join("scenes")).args(["--listen", host]),
+    )
 }
 
 /// The servers are not optimised, as they mostly wait.
@@ -123,5 +125,5 @@ fn check() -> Outcome {
 fn nats() -> Outcome {
     println!("Building the scene. The first time, this takes at least 5 minutes of processor time.");
     let mut command = run::cargo(["run", "--locked", "--package", "crdt-examples", "--features", "nats"]);
-    run::run(command.args(["--bin", "market", "--", "nats"]))
+    run::run(command.args(["--", "market", "nats"]))
 }

@@ -29,7 +29,7 @@ pub(crate) fn history(arguments: &[String]) -> Outcome {
 }
 
 fn git_history() -> Command {
-    let example = ["--package", "crdt-examples", "--bin", "git_history", "--"];
+    let example = ["--package", "crdt-examples", "--", "git_history"];
     let mut command = run::cargo(["run", "--locked", "--release"]);
     command.args(example);
     command

@@ -21,9 +21,8 @@ pub(crate) const TESTS: &str = "build: tests";
 pub(crate) const PROGRAMS: &str = "build: programs";
 
 /// With the examples, cargo takes the same features as for the tests.
-const TARGETS: [&str; 7] = [
-    "--bin=market",
-    "--bin=notes",
+const TARGETS: [&str; 6] = [
+    "--bin=example",
     "--bin=workspace-server",
     "--bin=crdt-relay",
     "--example=transcript",
@@ -69,8 +68,8 @@ impl Programs {
         self.get("crdt-relay")
     }
 
-    pub(crate) fn market(self) -> Result<PathBuf, Failure> {
-        self.get("market")
+    pub(crate) fn example(self) -> Result<PathBuf, Failure> {
+        self.get("example")
     }
 
     pub(crate) fn transcript(self) -> Result<PathBuf, Failure> {

@@ -94,7 +94,7 @@ test("a Rust struct of this shape reads what is written here: the bytes are thos
   const [ofA, ofB] = [a.encode(), b.encode()];
   a.merge(ofB);
   b.merge(ofA);
-  const file = new URL("../../tests/typescript/state.hex", import.meta.url);
+  const file = new URL("../../tests/seam/typescript/state.hex", import.meta.url);
   if (process.env.BLESS) writeFileSync(file, state(a).replaceAll(/.{120}/g, "$&\n") + "\n");
   assert.equal(state(a), readFileSync(file, "utf8").replaceAll(/\s/g, ""));
   assert.equal(state(b), state(a));

@@ -5,3 +5,4 @@ mod documents;
 mod list;
 mod page;
 mod text;
+mod typescript;

@@ -14,7 +14,7 @@ import { freePort } from "../../../crdt-wasm/npm/test/ports.mjs";
 const { chromium } = createRequire(new URL("../../../crdt-wasm/npm/package.json", import.meta.url))("playwright-core");
 
 /** Where what was built is: given by whoever starts the tests. */
-const { MARKET, RELAY, PAGE, SCREENSHOTS } = process.env;
+const { EXAMPLE, RELAY, PAGE, SCREENSHOTS } = process.env;
 
 /** How long a test waits for something. Playwright waits as long for an element. */
 const WAIT_MS = 30_000;
@@ -62,7 +62,7 @@ async function startRelay(folder) {
 
 /** A replica in Rust that does what it is told. */
 async function startNative(relay, document) {
-  const program = start(MARKET, "terminal", relay, document);
+  const program = start(EXAMPLE, "market", "terminal", relay, document);
   return {
     kill: program.kill,
     /** Says a line; returns what was answered. */
@@ -82,7 +82,7 @@ async function startNative(relay, document) {
 /** The page and a relay of its own under an address of this machine. */
 export async function openAt(address) {
   const folder = mkdtempSync(join(tmpdir(), "crdt-page-"));
-  const server = start(MARKET, "serve", PAGE, join(folder, "data"), "--listen", address, "--quiet");
+  const server = start(EXAMPLE, "market", "serve", PAGE, join(folder, "data"), "--listen", address, "--quiet");
   await server.line();
   return {
     url: (await server.line()).split(" ").at(-1),
@@ -97,7 +97,7 @@ export async function openAt(address) {
 export async function open(scene = "seats") {
   const folder = mkdtempSync(join(tmpdir(), "crdt-page-"));
   const relay = await startRelay(folder);
-  const server = start(MARKET, "serve", PAGE, join(folder, "data"), "--relay", relay.address, "--quiet");
+  const server = start(EXAMPLE, "market", "serve", PAGE, join(folder, "data"), "--relay", relay.address, "--quiet");
   const document = (await server.line()).split(" ").at(-1);
   const url = (await server.line()).split(" ").at(-1);
   const native = await startNative(relay.address, document);

@@ -16,7 +16,7 @@ impl Voter {
     /// Starts this program once more, as `market voter`. Blocks until it says where it listens.
     pub(super) fn start(config: &Path, document: &str) -> io::Result<(Self, SocketAddr)> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg("voter").arg(config).arg(document).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.args(["market", "voter"]).arg(config).arg(document).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut voter = Self(command.spawn()?);
         let mut line = String::new();
         BufReader::new(voter.0.stdout.take().expect("its output is piped")).read_line(&mut line)?;

@@ -514,7 +514,7 @@ fn a_repository_without_commits_and_a_head_without_any_are_told_apart() {
 // --- The program ---------------------------------------------------------------------------------------------------
 
 fn git_history(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_git_history")).args(arguments).stdin(Stdio::null()).output().unwrap()
+    crate::example("git_history").args(arguments).stdin(Stdio::null()).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -566,7 +566,7 @@ fn the_program_says_in_one_line_what_is_wrong_and_ends_with_2() {
         assert!(said.contains(complaint) && said.lines().count() == 1, "{arguments:?}: {said}");
         assert!(ran.stdout.is_empty());
     }
-    let without_git = Command::new(env!("CARGO_BIN_EXE_git_history")).arg(here).env("PATH", here).output().unwrap();
+    let without_git = crate::example("git_history").arg(here).env("PATH", here).output().unwrap();
     assert_eq!(without_git.status.code(), Some(2));
     assert!(text(&without_git.stderr).contains("cannot start git"));
 }

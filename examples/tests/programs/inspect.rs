@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use crdt_core::types::map::GMap;
 use crdt_core::{Counter, EwFlag, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Timestamp};
@@ -22,7 +22,7 @@ fn config() -> Config {
 }
 
 fn look(path: &Path, options: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_inspect")).arg(path).args(options).output().unwrap()
+    crate::example("inspect").arg(path).args(options).output().unwrap()
 }
 
 fn seen(path: &Path) -> Json {
@@ -183,7 +183,7 @@ fn what_cannot_be_shown_is_refused_in_one_line() {
 fn the_store_of_a_replica_that_was_killed_is_shown_and_left_as_it_was() {
     let folder = Scratch::new("crdt-inspect").unwrap();
     let path = folder.path().join("store");
-    let mut device = Command::new(env!("CARGO_BIN_EXE_settings"))
+    let mut device = crate::example("settings")
         .arg(&path)
         .args(["listen", "127.0.0.1:0", "brightness=70"])
         .stdout(Stdio::piped())

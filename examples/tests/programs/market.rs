@@ -56,7 +56,7 @@ mod engine {
     #[test]
     #[ignore = "needs nats-server"]
     fn the_stall_goes_on_when_the_plug_of_nats_is_pulled() {
-        let played = std::process::Command::new(env!("CARGO_BIN_EXE_market")).arg("nats").output().unwrap();
+        let played = crate::example("market").arg("nats").output().unwrap();
         assert!(played.status.success() && played.stdout.ends_with(b"the same bytes.\n"), "{played:?}");
     }
 }

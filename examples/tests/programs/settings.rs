@@ -1,12 +1,12 @@
 //! Two devices, two processes, one set of settings.
 
 use std::io::{BufRead as _, BufReader, Read as _};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use crdt_examples::scratch::Scratch;
 
 fn device(store: &std::path::Path, role: &str, address: &str, changes: &[&str]) -> Child {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_settings"));
+    let mut command = crate::example("settings");
     command.arg(store).args([role, address]).args(changes).stdout(Stdio::piped());
     command.spawn().unwrap()
 }

@@ -1,30 +1,28 @@
 //! The examples that tell a story end as they should.
 
-use std::process::Command;
-
-fn told_by(program: &str, arguments: &[&str]) -> String {
-    let output = Command::new(program).args(arguments).output().unwrap();
+fn told_by(name: &str, arguments: &[&str]) -> String {
+    let output = crate::example(name).args(arguments).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
 fn in_the_chat_an_answer_waits_for_its_question() {
-    let causal = told_by(env!("CARGO_BIN_EXE_chat"), &[]);
+    let causal = told_by("chat", &[]);
     assert!(causal.contains("written after something she has not got"), "the answer was there first: {causal}");
     assert!(!causal.contains("an answer to nothing?"), "{causal}");
     assert_eq!(causal.matches("carol's screen").count(), 1, "{causal}");
     assert!(causal.contains("in the end 2 lines, the same for alice, bob, carol: true"), "{causal}");
 
     // On the same network without that order, it shows: so the test above could fail.
-    let hasty = told_by(env!("CARGO_BIN_EXE_chat"), &["--as-it-comes"]);
+    let hasty = told_by("chat", &["--as-it-comes"]);
     assert!(hasty.contains("an answer to nothing?"), "{hasty}");
     assert!(hasty.contains("in the end 2 lines, the same for alice, bob, carol: true"), "{hasty}");
 }
 
 #[test]
 fn the_cart_adds_up_and_keeps_what_nobody_saw() {
-    let told = told_by(env!("CARGO_BIN_EXE_cart"), &[]);
+    let told = told_by("cart", &[]);
     let part = |title: &str| -> Vec<String> {
         let (_, after) = told.split_once(title).unwrap_or_else(|| panic!("{title} is missing: {told}"));
         after.lines().skip(1).take_while(|line| !line.is_empty()).map(|line| line.trim().to_owned()).collect()
@@ -38,7 +36,7 @@ fn the_cart_adds_up_and_keeps_what_nobody_saw() {
 
 #[test]
 fn the_gardeners_hear_of_each_other_in_their_own_words() {
-    let told = told_by(env!("CARGO_BIN_EXE_garden"), &[]);
+    let told = told_by("garden", &[]);
     let twice = "place 2 in row 1 was planted twice";
     for line in [
         "ben hears: place 1 in row 1 has beans now",
@@ -55,7 +53,7 @@ fn the_gardeners_hear_of_each_other_in_their_own_words() {
 
 #[test]
 fn a_user_finds_at_the_next_server_what_was_saved_at_the_last() {
-    let told = told_by(env!("CARGO_BIN_EXE_sessions"), &[]);
+    let told = told_by("sessions", &[]);
     let lines: Vec<&str> = told.lines().collect();
     let expected = [
         "The servers can't reach each other at the moment.",
@@ -73,7 +71,7 @@ fn a_user_finds_at_the_next_server_what_was_saved_at_the_last() {
 
 #[test]
 fn a_count_of_likes_says_when_it_may_be_too_old() {
-    let told = told_by(env!("CARGO_BIN_EXE_likes"), &[]);
+    let told = told_by("likes", &[]);
     let lines: Vec<&str> = told.lines().collect();
     let expected = [
         "2 likes",
@@ -86,13 +84,13 @@ fn a_count_of_likes_says_when_it_may_be_too_old() {
 }
 
 /// Each of these also holds its promise against what its servers show, and ends with an error if one is broken.
-fn lines_of(program: &str) -> String {
-    told_by(program, &[]).lines().fold(String::new(), |all, line| all + line + "\n")
+fn lines_of(name: &str) -> String {
+    told_by(name, &[]).lines().fold(String::new(), |all, line| all + line + "\n")
 }
 
 #[test]
 fn a_name_has_one_owner() {
-    let told = lines_of(env!("CARGO_BIN_EXE_names"));
+    let told = lines_of("names");
     let (race, rest) = told.split_once("server 3 is cut off\n").unwrap();
     // Either user may win the race.
     assert_eq!((race.matches(" has it").count(), race.matches("it is taken").count()), (1, 1), "{told}");
@@ -121,7 +119,7 @@ ada pays 30 to dan at another bank: there is no such account
 the next payment dies half-way: ada has 61, ben has 44, 30 are in flight
 other servers recover: ada has 91, ben has 44, cleo has 35
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_accounts")), expected);
+    assert_eq!(lines_of("accounts"), expected);
 }
 
 #[test]
@@ -136,7 +134,7 @@ office 1 starts again, and sells 1: sold
 office 2 is back; 2 customers want the last one, at offices 2 and 3: 1 gets it
 4 seats are sold
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_seats")), expected);
+    assert_eq!(lines_of("seats"), expected);
 }
 
 #[test]
@@ -149,7 +147,7 @@ server 1 is cut off: server 2 gets the printer, and prints page 2
 server 2 starts again: server 3 gets the printer, and prints page 3
 printed: page 1, page 2, page 3
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_lock")), expected);
+    assert_eq!(lines_of("lock"), expected);
 }
 
 #[test]
@@ -167,7 +165,7 @@ recommendations    stored, local                  stored, local
 inventory misses its SLA: 2 calls got less
 linked again: all servers have the 13 writes that were accepted, and no other
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_shop")), expected);
+    assert_eq!(lines_of("shop"), expected);
 }
 
 #[test]
@@ -179,7 +177,7 @@ PA/EC  order stored by a majority, price 10 (quorum)       order stored here, pr
 PC/EL  order stored here, price 10 (local)                 order refused, read refused
 PC/EC  order committed, price 10 (linearizable)            order refused, read refused
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_partition")), expected);
+    assert_eq!(lines_of("partition"), expected);
 }
 
 #[test]
@@ -190,7 +188,7 @@ cleo is cut off: ada sees ben at line 4
 cleo is back: ada sees ben at line 4 and cleo at line 50
 ben leaves: ada sees cleo at line 50
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_presence")), expected);
+    assert_eq!(lines_of("presence"), expected);
 }
 
 #[test]
@@ -202,7 +200,7 @@ second visit: old (hit), old (hit), old (hit), old (hit), old (hit)
 cut off, while four change: refused, refused, old (hit), old (hit), old (hit)
 linked again: new (miss), new (miss), new (miss), new (miss), old (hit)
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_cache")), expected);
+    assert_eq!(lines_of("cache"), expected);
 }
 
 #[test]
@@ -217,7 +215,7 @@ The bridge is open.
     Yes.
   At last!
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_comments")), expected);
+    assert_eq!(lines_of("comments"), expected);
 }
 
 #[test]
@@ -232,5 +230,5 @@ ab_test: 4 of 13 users buy with A, and 6 of 27 with B
 canary: stopped after 4 requests; the server in the cut sends it only 10 of 100 more
 pipeline: the total is 61, after a cut, a repeat, a removal and a restart
 ";
-    assert_eq!(lines_of(env!("CARGO_BIN_EXE_ml")), expected);
+    assert_eq!(lines_of("ml"), expected);
 }

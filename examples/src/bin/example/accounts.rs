@@ -1,8 +1,5 @@
 //! Payments between accounts: none is ever overdrawn, and no money appears or vanishes.
 //!
-//! ```text
-//! accounts
-//! ```
 //! Three servers keep the accounts. Each payment is a commit: it looks at the balance and changes it, and no other payment
 //! comes between. One server is cut off meanwhile, and another one starts again.
 //!
@@ -10,31 +7,28 @@
 //! it holds, even while it is cut off.
 //!
 //! At the end, money goes to another bank: `accounts/abroad.rs`.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
-#[path = "accounts/abroad.rs"]
 mod abroad;
 
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::Counter;
 use crdt_core::types::Red;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::types::map::GMap;
 use crdt_examples::trio::Trio;
-use crdt_sync::Level;
+use crdt_sync::drive::CommitError;
 use crdt_sync::drive::across::Transactions;
-use crdt_sync::drive::{CommitError, Node};
+use crdt_sync::service::*;
 
-crdt_core::fields! {
+fields! {
     struct Bank { balances: Red<GMap<String, Counter>>, card: BoundedCounter, abroad: Red<Transactions<(String, i64)>> }
 }
 
 const SOON: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(20);
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let mut bank = Trio::<Bank>::open("accounts")?;
     let opened = bank[1].commit(PATIENCE, |bank| {
         bank.balances().at("ada").add(100);

@@ -2,7 +2,6 @@
 //!
 //! There are three layers: pages in `moka`, the replica of this server, and the voters. A request first brings the replica to
 //! its level. Then the change feed throws out each page whose data has changed. All other pages are still right.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -11,10 +10,10 @@ use crdt_core::Value;
 use crdt_core::changes::Step;
 use crdt_core::types::map::LwwMap;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
+use crdt_sync::drive::ReadError;
 use crdt_sync::drive::policy::{Policies, Policy, on};
-use crdt_sync::drive::{Node, ReadError};
 use crdt_sync::feed::{FeedCursor, FeedError};
-use crdt_sync::{Level, Token};
+use crdt_sync::service::*;
 
 /// A page shows all values whose keys begin with its name and a slash.
 type Site = LwwMap<String, String>;
@@ -22,7 +21,7 @@ type Outcome<T> = Result<T, Box<dyn Error>>;
 
 const PAGES: [&str; 5] = ["inventory", "sessions", "catalog", "recommendations", "analytics"];
 
-fn main() -> Outcome<()> {
+pub(crate) fn main() -> Outcome<()> {
     let mut servers = Trio::<Site>::open_with("cache", |config| config.feed_bytes_max = Some(1 << 20))?;
     let policies = Policies::builder()
         .rule(on("inventory"), Policy::new(Level::quorum()))

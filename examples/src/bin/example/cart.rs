@@ -1,20 +1,14 @@
 //! A shopping cart on a phone and on a laptop, kept by a shop that both visit now and then.
 //!
-//! ```text
-//! cart
-//! ```
 //! No device ever waits for another one. Amounts add up, a removal takes what it has seen and no more, and what can't
 //! be added up (the day of delivery) is shown until somebody decides. A visit is two exchanges of a question and its
 //! answer, as over HTTP: each side says what it has, and gets what it lacks.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 
-use crdt_core::{Counter, EwFlag, MvRegister, OrMap};
-use crdt_sync::drive::Node;
-use crdt_sync::{Config, MemoryStorage, ScopeId};
+use crdt_sync::service::*;
 
-crdt_core::fields! {
+fields! {
     /// What happens to each part when two devices change it at once: amounts add up under keys that may be removed, days
     /// stand side by side, and an order stays an order.
     struct Cart { items: OrMap<String, Counter>, delivery: MvRegister<String>, ordered: EwFlag }
@@ -22,7 +16,7 @@ crdt_core::fields! {
 
 type Device = Node<Cart>;
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     // One cart, three replicas. A device would keep its own in a file: `RedbStorage::open(path)`.
     let cart = Config::new(ScopeId::from_bytes(*b"cart of customer"));
     let open = || Device::open(MemoryStorage::new(), cart.clone());

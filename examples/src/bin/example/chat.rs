@@ -10,14 +10,14 @@
 //!
 //! The network is a list of letters in this file, and time is a number: the replicas are machines without I/O, and the
 //! conversation is the same on every run.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 
-use crdt_core::{Custom, OrSet, ReplicaId};
+use crdt_core::Custom;
+use crdt_sync::Mode;
 use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
+use crdt_sync::service::*;
 use crdt_sync::store::Loaded;
-use crdt_sync::{Config, Mode, ScopeId};
 use serde::{Deserialize, Serialize};
 
 /// A line of the chat. Whoever answers names what they answer, so that a screen can check it; the order of lines does
@@ -60,8 +60,8 @@ fn at(ms: u64) -> Now {
     Now { steady: Steady(ms), wall: Wall(1_790_000_000_000 + ms) }
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let mode = if std::env::args().any(|word| word == "--as-it-comes") { Mode::Immediate } else { Mode::Causal };
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
+    let mode = if crate::arguments().any(|word| word == "--as-it-comes") { Mode::Immediate } else { Mode::Causal };
 
     // Three replicas of one chat. Each calls the others by their number.
     let config = Config { mode, ..Config::new(ScopeId::from_bytes(*b"chat of three :)")) };

@@ -2,21 +2,20 @@
 //!
 //! Ben reads a question at one server, and his reply goes to another one that is cut off. His session makes the reply wait
 //! for the question. Replies that do not depend on it go on.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
 
 use crdt_core::types::map::LwwMap;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
-use crdt_sync::drive::{Node, WriteError};
-use crdt_sync::{Level, Token};
+use crdt_sync::drive::WriteError;
+use crdt_sync::service::*;
 
 /// The key of a reply is that of its parent, a slash and its own id. So the order of the keys is that of the threads.
 type Comments = LwwMap<String, String>;
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
-fn main() -> Outcome<()> {
+pub(crate) fn main() -> Outcome<()> {
     let mut servers = Trio::<Comments>::open("comments")?;
     post(&servers[1], look(&servers[1])?, "ada", "The bridge is open.", PATIENCE)?;
     servers.settle()?;

@@ -1,23 +1,20 @@
 //! An application with a replica inside it, and types of its own in the replica.
 //!
-//! ```text
-//! garden
-//! ```
 //! `Garden` is what the rest of the application sees: it plants, waters and asks, and hears in its own words what
 //! changed elsewhere. That there are replicas, links and conflicts stays in here. Two gardeners run in this process and
 //! talk over TCP, as they would from two machines.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::fmt;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
+use crdt_core::Custom;
 use crdt_core::changes::{Change, Observed, Step};
 use crdt_core::values::Element;
-use crdt_core::{Counter, Custom, MvRegister, OrMap};
-use crdt_sync::drive::{Node, NodeError, Subscription, blocking};
-use crdt_sync::{Config, Event, MemoryStorage, ScopeId};
+use crdt_sync::Event;
+use crdt_sync::drive::{Subscription, blocking};
+use crdt_sync::service::*;
 use serde::{Deserialize, Serialize};
 
 /// Where something grows: a key of our own. What serde can write may be a key, an element or a value.
@@ -37,7 +34,7 @@ enum Plant {
 impl Custom for Spot {}
 impl Custom for Plant {}
 
-crdt_core::fields! {
+fields! {
     /// One spot: two who plant there at once are told of each other; every can of water counts.
     struct Bed { plant: MvRegister<Plant>, cans: Counter }
 }
@@ -103,7 +100,7 @@ fn told(change: &Change) -> Option<String> {
     })
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let (mut anna, mut ben) = (Garden::open()?, Garden::open()?);
     let (first, second) = (Spot { row: 1, place: 1 }, Spot { row: 1, place: 2 });
 

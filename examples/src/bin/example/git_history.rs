@@ -31,7 +31,7 @@ replica, each commit an edit of a map from path to blob, each merge commit merge
   --generated      replay a made-up history instead (default: 2000 commits)
   --json           print one JSON object instead of the report";
 
-fn main() -> ExitCode {
+pub(crate) fn main() -> ExitCode {
     match run() {
         Ok(code) => code,
         Err(error) => {
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Result<ExitCode, Box<dyn std::error::Error>> {
-    let request = Request::parse(env::args_os().skip(1))?;
+    let request = Request::parse(env::args_os().skip(2))?;
     if request.help {
         writeln!(io::stdout(), "{USAGE}")?;
         return Ok(ExitCode::SUCCESS);

@@ -11,15 +11,14 @@
 //!
 //! Who writes there and what its next dot is, what was received and seen, who else counts, how long the log is, and the
 //! data, whatever Rust types it was written with.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "a program's result belongs on the standard output")]
 
 use std::path::Path;
 use std::process::ExitCode;
 
 use crdt_examples::inspect::{check, inspect, rescue, salvage, text};
 
-fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+pub(crate) fn main() -> ExitCode {
+    let arguments: Vec<String> = crate::arguments().collect();
     let (options, paths): (Vec<&String>, Vec<&String>) = arguments.iter().partition(|word| word.starts_with("--"));
     let options: Vec<&str> = options.into_iter().map(String::as_str).collect();
     let said = match (paths.as_slice(), options.as_slice()) {

@@ -1,27 +1,22 @@
 //! Likes on three servers, with a count that says how old it may be.
 //!
-//! ```text
-//! likes
-//! ```
 //! A reader wants a count that is at most half a second old. The server asks the others often enough to know, so the answer
 //! costs no round trip. Then one server drops out. The count does not lie: it comes with a label.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::net::TcpListener;
 use std::time::Duration;
 
-use crdt_core::{OrSet, ReplicaId};
 use crdt_examples::scratch::Scratch;
-use crdt_sync::drive::{Node, NodeError, ReadError, blocking};
-use crdt_sync::{Config, Level, RedbStorage, ScopeId, Voters};
+use crdt_sync::drive::{ReadError, blocking};
+use crdt_sync::service::*;
 
 /// Who likes the post. It is a set and not a number, so nobody counts twice.
 type Likes = OrSet<String>;
 
 const FRESH: Duration = Duration::from_millis(500);
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let folder = Scratch::new("crdt-likes")?;
     let config = Config::new(ScopeId::named("likes of post 9"));
     let open = |server: &usize, config: &Config| {

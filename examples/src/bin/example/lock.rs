@@ -1,11 +1,7 @@
 //! One server at a time may print, and the printer refuses whoever is late.
 //!
-//! ```text
-//! lock
-//! ```
 //! The server that has the lock is cut off, and the next one starts again without giving it back. Each time another one gets
 //! the lock when its time is over, with a greater fence. The printer knows no servers: it looks at the fence alone.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -38,7 +34,7 @@ impl Printer {
     }
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let (mut servers, mut printer) = (Trio::<Office>::open("lock")?, Printer::default());
     let first = lock(&servers[1], PATIENCE)?;
     printer.print(first.fence(), "page 1")?;

@@ -4,7 +4,6 @@
 //! relays serve the panel "What do you see?". For "Who comes first?" it starts itself three times as `market voter`.
 //! `market terminal RELAY DOCUMENT` is one more replica, which does what it is told.
 //! `market nats` plays a scene in which the stall rides on NATS and loses it.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "a program that people start by hand")]
 
 use std::error::Error;
 use std::hash::{BuildHasher as _, RandomState};
@@ -20,9 +19,9 @@ use crdt_examples::market::pair::Pair;
 use crdt_examples::market::{seats, site, terminal, voter};
 use crdt_examples::random::Random;
 use crdt_sync::drive::tcp::{self, Security};
-use crdt_sync::drive::{Node, websocket};
+use crdt_sync::drive::websocket;
 use crdt_sync::relay::{Relay, RelayConfig};
-use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId, Voters};
+use crdt_sync::service::*;
 use tokio::net::TcpListener;
 
 const USAGE: &str = "\
@@ -37,8 +36,8 @@ with the address that it has on a network, whoever is there.";
 const LIKE_EVERY: Duration = Duration::from_secs(10);
 
 #[tokio::main]
-async fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+pub(crate) async fn main() -> ExitCode {
+    let arguments: Vec<String> = crate::arguments().collect();
     let outcome = match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         ["serve", page, data, options @ ..] => match Options::read(page, data, options) {
             Some(options) => serve(options).await,

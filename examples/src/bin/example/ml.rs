@@ -5,7 +5,6 @@
 //! ```
 //! Each story cuts a server off, and asserts what must hold all the same. The model has one weight. Keep large tensors in an
 //! object store and only their names here: a value has at most 512 KiB.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 mod ab_test;
 mod canary;
@@ -19,7 +18,7 @@ mod shuffle;
 
 use crdt_examples::trio::Trio;
 
-use crate::lab::{Lab, Outcome};
+use self::lab::{Lab, Outcome};
 
 type Story = fn(&mut Trio<Lab>) -> Outcome<String>;
 
@@ -34,8 +33,8 @@ const STORIES: [(&str, Story); 8] = [
     ("pipeline", pipeline::run),
 ];
 
-fn main() -> Outcome<()> {
-    let wanted = std::env::args().nth(1);
+pub(crate) fn main() -> Outcome<()> {
+    let wanted = crate::arguments().next();
     let stories: Vec<_> =
         STORIES.iter().filter(|(name, _)| wanted.as_ref().is_none_or(|wanted| wanted == name)).collect();
     if stories.is_empty() {

@@ -1,22 +1,17 @@
 //! One name, one owner: three servers hand out user names.
 //!
-//! ```text
-//! names
-//! ```
 //! Two users want the same name at the same moment, at different servers. Then one server is cut off. It hands out no names,
 //! but still takes edits that need no order. At last a server is killed, and the names keep their owners.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
 
 use crdt_core::types::Red;
-use crdt_core::{Counter, MvRegister, OrMap};
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
-use crdt_sync::Level;
-use crdt_sync::drive::{CommitError, Node};
+use crdt_sync::drive::CommitError;
+use crdt_sync::service::*;
 
-crdt_core::fields! {
+fields! {
     struct Site {
         /// Who has which name. `Red`: only commits can write it.
         owners: Red<OrMap<String, MvRegister<String>>>,
@@ -25,7 +20,7 @@ crdt_core::fields! {
     }
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let mut servers = Trio::<Site>::open("names of users")?;
 
     let claims = std::thread::scope(|scope| {

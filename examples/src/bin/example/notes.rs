@@ -162,8 +162,8 @@ fn run(arguments: &[&str]) -> Result<(), Error> {
     }
 }
 
-fn main() -> ExitCode {
-    let arguments = Vec::from_iter(std::env::args().skip(1));
+pub(crate) fn main() -> ExitCode {
+    let arguments = Vec::from_iter(crate::arguments());
     let Err(error) = run(&Vec::from_iter(arguments.iter().map(String::as_str))) else { return ExitCode::SUCCESS };
     let _ = writeln!(io::stderr(), "{error}");
     ExitCode::FAILURE

@@ -1,7 +1,6 @@
 //! Who looks at a page, and at which line. None of it is stored.
 //!
 //! Three readers are at three servers. One is cut off and scrolls on. The others miss her, and later see only where she is now.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -15,7 +14,7 @@ type Reader = (String, u32);
 
 const GONE_AFTER: Duration = Duration::from_secs(3);
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let mut servers = Trio::<LwwMap<String, String>>::open("presence")?;
     let enter = |server: usize| servers[server].presence::<Reader>(GONE_AFTER);
     let (ada, ben, cleo) = (enter(1)?, enter(2)?, enter(3)?);

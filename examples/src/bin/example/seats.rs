@@ -1,11 +1,7 @@
 //! The last seat is sold once, at whichever office the buyer is.
 //!
-//! ```text
-//! seats
-//! ```
 //! An office sells only seats that it has the rights to, and asks the others for theirs. So it needs no commit, and goes on
 //! while it is cut off.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -19,7 +15,7 @@ crdt_core::fields! { struct Hall { seats: BoundedCounter } }
 const SOON: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(20);
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
     let mut offices = Trio::<Hall>::open("seats")?;
     offices[1].try_edit(|hall| hall.seats().mint(4))?.wait()?;
     for office in [2, 3] {

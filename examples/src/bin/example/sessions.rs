@@ -1,11 +1,7 @@
 //! A user's name on two web servers. Each request may go to either of them, as behind a load balancer.
 //!
-//! ```text
-//! sessions
-//! ```
 //! Each server is a replica. What the user has saved and seen is named by a token of some 50 characters, which travels in a
 //! cookie. So the next server knows what it has to wait for, and never shows an older name as if it were the present one.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::net::SocketAddr;
@@ -16,10 +12,9 @@ use axum::extract::State;
 use axum::http::header::{COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::routing::get;
-use crdt_core::LwwRegister;
 use crdt_sync::drive::tcp::{self, Security};
-use crdt_sync::drive::{Node, ReadError, Session};
-use crdt_sync::{Config, Level, MemoryStorage, ScopeId};
+use crdt_sync::drive::{ReadError, Session};
+use crdt_sync::service::*;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -32,7 +27,7 @@ type Page = Result<([(HeaderName, String); 1], String), (StatusCode, String)>;
 const PATIENCE: Duration = Duration::from_secs(2);
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), Box<dyn Error>> {
+pub(crate) async fn main() -> Result<(), Box<dyn Error>> {
     let config = Config::new(ScopeId::named("the name of user 1"));
     let open = || Node::<Name>::open(MemoryStorage::new(), config.clone());
     let (one, two) = (open()?, open()?);

@@ -6,18 +6,16 @@
 //! ```
 //! Each process keeps its own store, and both end with the same settings. Where both have written one, both values
 //! stand beside each other, for whoever reads them to decide; the next write settles it.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
-use crdt_core::{MvRegister, OrMap, OrSet};
-use crdt_sync::drive::{Node, blocking};
-use crdt_sync::{Config, RedbStorage, ScopeId};
+use crdt_sync::drive::blocking;
+use crdt_sync::service::*;
 
 // The application's own struct. Each field says what happens when two devices change it at once.
-crdt_core::fields! {
+fields! {
     struct Settings {
         values: OrMap<String, MvRegister<String>>,
         devices: OrSet<String>,
@@ -27,8 +25,8 @@ crdt_core::fields! {
 /// All devices of one owner: drawn once, the same in each copy of the program.
 const OWNER: ScopeId = ScopeId::from_bytes(*b"settings example");
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+pub(crate) fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<String> = crate::arguments().collect();
     let [store, role, address, changes @ ..] = arguments.as_slice() else {
         return Err("usage: settings STORE listen|connect ADDRESS [NAME=VALUE]...".into());
     };

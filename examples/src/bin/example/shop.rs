@@ -1,19 +1,14 @@
 //! A shop whose data needs different things, and what a partition does to each of them.
 //!
-//! ```text
-//! shop
-//! ```
 //! `shop.toml` has the rules, with one for each class of PACELC. The code that reads and writes is the same for all data.
-#![allow(clippy::print_stdout, reason = "a program's result belongs on the standard output")]
 
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::OrSet;
 use crdt_examples::trio::Trio;
+use crdt_sync::drive::ReadError;
 use crdt_sync::drive::policy::{Policies, PolicyWriteError, Rules};
-use crdt_sync::drive::{Node, ReadError};
-use crdt_sync::{Ack, Level};
+use crdt_sync::service::*;
 
 /// One line for each write keeps the example short. `accounts` and `cart` have real data.
 type Shop = OrSet<String>;
@@ -31,7 +26,7 @@ const DATA: [&str; 8] = [
 ];
 const PATIENCE: Duration = Duration::from_secs(20);
 
-fn main() -> Outcome<()> {
+pub(crate) fn main() -> Outcome<()> {
     let mut shop = Trio::<Shop>::open("shop")?;
     let policies = Rules::parse(include_str!("shop.toml"))?.build(&shop[3])?;
     // It is linked with both others once they have answered.

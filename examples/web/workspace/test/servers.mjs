@@ -30,10 +30,10 @@ async function start(context, program, argumentsFor) {
 
 /** As `cargo xtask demo` does. Returns the address. */
 export async function startDemo(context, { withScenes = false } = {}) {
-  const { MARKET, PAGE } = process.env;
-  const [server, url] = await start(context, join(dirname(MARKET), "workspace-server"), (data) => [join(root, "dist"), data, "127.0.0.1", "0"]);
+  const { EXAMPLE, PAGE } = process.env;
+  const [server, url] = await start(context, join(dirname(EXAMPLE), "workspace-server"), (data) => [join(root, "dist"), data, "127.0.0.1", "0"]);
   if (withScenes) {
-    const [, stall] = await start(context, MARKET, (data) => ["serve", PAGE, data, "--quiet"]);
+    const [, stall] = await start(context, EXAMPLE, (data) => ["market", "serve", PAGE, data, "--quiet"]);
     server.stdin.write(`${stall}\n`);
   }
   return url;

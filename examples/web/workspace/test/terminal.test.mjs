@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
@@ -13,7 +13,7 @@ import { startChromium, User } from "./user.mjs";
 test("the terminal edits the pages of the demo offline, and syncs with a browser", async (context) => {
   const [chromium, demo, folder] = [await startChromium(), await startDemo(context), mkdtempSync(join(tmpdir(), "crdt-notes-"))];
   context.after(() => chromium.close().then(() => rmSync(folder, { recursive: true })));
-  const notes = async (...words) => (await promisify(execFile)(join(dirname(process.env.MARKET), "notes"), [folder, ...words])).stdout;
+  const notes = async (...words) => (await promisify(execFile)(process.env.EXAMPLE, ["notes", folder, ...words])).stdout;
   const ada = await User.at(chromium, demo);
   await ada.enter("Your name", "Ada");
   await ada.sees(".tiptap h2", ["Try it", "Two edits at once"]);

@@ -3,12 +3,11 @@
 //! The variant follows from the user and an agreed salt. The results are sets of users: counters would count a user twice who
 //! visits both sides of a cut.
 
-use crdt_core::OrSet;
 use crdt_examples::random::Random;
 use crdt_examples::trio::{PATIENCE, Trio};
-use crdt_sync::drive::Node;
+use crdt_sync::service::*;
 
-use crate::lab::{Lab, Outcome, decide};
+use super::lab::{Lab, Outcome, decide};
 
 pub(crate) fn run(servers: &mut Trio<Lab>) -> Outcome<String> {
     decide(&servers[1], "salt", None, 7, PATIENCE)?;

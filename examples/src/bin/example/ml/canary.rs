@@ -5,7 +5,7 @@
 use crdt_examples::trio::{PATIENCE, Trio};
 use crdt_sync::drive::Node;
 
-use crate::lab::{Lab, Outcome, decide};
+use super::lab::{Lab, Outcome, decide};
 
 const SHARE: u64 = 10;
 

@@ -6,10 +6,9 @@
 use std::time::Duration;
 
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
-use crdt_sync::Level;
-use crdt_sync::drive::Node;
+use crdt_sync::service::*;
 
-use crate::lab::{Lab, Outcome, decide, mean, publish};
+use super::lab::{Lab, Outcome, decide, mean, publish};
 
 pub(crate) fn run(workers: &mut Trio<Lab>) -> Outcome<String> {
     save(workers, 100)?;

@@ -4,7 +4,7 @@
 
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 
-use crate::lab::{Lab, Outcome, gradient, mean, publish};
+use super::lab::{Lab, Outcome, gradient, mean, publish};
 
 const RATE: f64 = 0.3;
 

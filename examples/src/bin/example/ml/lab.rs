@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use crdt_core::OrSet;
 use crdt_core::types::Red;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::types::map::{LwwMap, SlotMap};
 use crdt_core::values::Float;
-use crdt_sync::drive::{CommitError, Node};
+use crdt_sync::drive::CommitError;
+use crdt_sync::service::*;
 
 pub(crate) type Outcome<T> = Result<T, Box<dyn std::error::Error>>;
 
-crdt_core::fields! {
+fields! {
     pub(crate) struct Lab {
         /// What each worker has computed, by round and worker.
         results: SlotMap<(u64, usize), Float>,

@@ -4,10 +4,10 @@ use std::assert_matches;
 use std::time::Duration;
 
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
-use crdt_sync::drive::{CommitError, Node, ReadError};
-use crdt_sync::{Level, Token};
+use crdt_sync::drive::{CommitError, ReadError};
+use crdt_sync::service::*;
 
-use crate::lab::{Lab, Outcome, decide};
+use super::lab::{Lab, Outcome, decide};
 
 pub(crate) fn run(servers: &mut Trio<Lab>) -> Outcome<String> {
     decide(&servers[1], "version", None, 1, PATIENCE)?;

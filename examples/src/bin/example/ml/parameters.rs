@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 
-use crate::lab::{Lab, Outcome, gradient, mean, publish};
+use super::lab::{Lab, Outcome, gradient, mean, publish};
 
 /// A worker may lack the updates of so many earlier rounds.
 const SLACK: u64 = 2;

@@ -14,7 +14,7 @@ use crdt_examples::trio::Trio;
 use crdt_sync::drive::Node;
 use crdt_sync::feed::{FeedCursor, FeedError};
 
-use crate::lab::{Lab, Outcome};
+use super::lab::{Lab, Outcome};
 
 pub(crate) fn run(servers: &mut Trio<Lab>) -> Outcome<String> {
     let folder = Scratch::new("crdt-pipeline")?;

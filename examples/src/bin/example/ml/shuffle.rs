@@ -8,7 +8,7 @@ use crdt_examples::random::Random;
 use crdt_examples::trio::{PATIENCE, SOON, Trio};
 use crdt_sync::drive::CommitError;
 
-use crate::lab::{Lab, Outcome, decide};
+use super::lab::{Lab, Outcome, decide};
 
 const SAMPLES: usize = 300;
 
