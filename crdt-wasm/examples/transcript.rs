@@ -1,6 +1,6 @@
 //! A random history of a few documents, told as the calls of the seam and their answers.
 //!
-//! `cargo run --example transcript -- SEED STEPS` prints one line per call: the function, its arguments, `=`, its answer;
+//! `cargo run -p crdt-wasm --all-features --example transcript -- SEED STEPS` prints one line per call: the function, its arguments, `=`, its answer;
 //! numbers as they are, bytes as `x` and hexadecimal. Whoever makes the same calls elsewhere has to get the same answers: so
 //! wasm is compared with native, frame by frame and row by row.
 #![allow(clippy::print_stdout, reason = "the transcript belongs on the standard output")]

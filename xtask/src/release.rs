@@ -76,7 +76,7 @@ pub(crate) fn upgrade() -> Checked {
         let messages = run::output(cargo.current_dir(&checkout).env_remove("CARGO_TARGET_DIR").envs(WITHOUT_DEBUG))?;
         last_executable(&messages).ok_or_else(|| Failure::new("cargo has built no program"))
     };
-    let storm = built(&["test", "--no-run", "--package=crdt-sync", "--features=drive,redb", "--test=storm"])?;
+    let storm = built(&["test", "--no-run", "--package=crdt-sync", "--all-features", "--test=storm"])?;
     let service = built(&["build", "--package=service", "--bin=service"])?;
 
     let tests = Tests::ignored(Profile::Soak, Runner::Upgrade)?.verbose();

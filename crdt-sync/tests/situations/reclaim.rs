@@ -1,5 +1,6 @@
 //! Rights are reclaimed from replicas that only seem to be lost, and go on to sell and to grant.
 
+#[cfg(feature = "all-tests")]
 mod model;
 
 use std::collections::BTreeMap;

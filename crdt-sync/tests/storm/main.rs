@@ -8,7 +8,7 @@
 //!      ▲         ▲
 //!      └─ nemesis: kills, pauses, cuts, delays, wrong clocks, full disks, restored backups
 //! ```
-//! `cargo test -p crdt-sync --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
+//! `cargo test -p crdt-sync --all-features --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
 //! `cargo xtask soak upgrade` builds the last release for the test that needs it.
 //!
 //! | variable | |

@@ -1,5 +1,6 @@
 //! The examples, as their users run them.
 
+#[cfg(feature = "all-tests")]
 mod git_history;
 mod inspect;
 mod market;

@@ -15,7 +15,7 @@ import { startApi } from "./http.mjs";
 const card = { struct: { title: "lwwRegister", body: "text", done: "ewFlag", tags: "orSet", extra: "wholeJson" } };
 const board = { struct: { columns: { wholeMap: { wholeList: card } }, pages: { tree: "text" }, votes: { map: "counter" }, names: "lwwMap", settings: "json", file: "wholeJson" } };
 const schema = { board: typeOf(board), wish: t.lwwRegister() };
-const [program, ...words] = process.env.RELAY ? [join(dirname(process.env.RELAY), "examples/assign")] : ["cargo", "run", "-q", "-p", "crdt-wasm", "--example", "assign"];
+const [program, ...words] = process.env.RELAY ? [join(dirname(process.env.RELAY), "examples/assign")] : ["cargo", "run", "-q", "-p", "crdt-wasm", "--all-features", "--example", "assign"];
 
 /** Rust and HTTP have a tree as an outline. */
 const outline = (row, depth = 0) => row.flatMap(({ children, ...node }) => [{ ...node, depth }, ...outline(children, depth + 1)]);
