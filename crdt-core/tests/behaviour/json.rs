@@ -7,6 +7,7 @@ use crdt_core::laws::op::below;
 use crdt_core::undo::History;
 use crdt_core::values::Fields;
 use crdt_core::{Causal, Edit, EditError, Json, Timestamp, Value};
+use crdt_test_cases::few_or_full;
 use quickcheck::Gen;
 
 use crate::replica::{Replica, concurrently};
@@ -70,7 +71,7 @@ fn a_change_names_the_value_that_differs() {
 
 #[test]
 fn undo_and_redo_pass_through_every_earlier_value() {
-    for seed in 0..30 {
+    for seed in 0..few_or_full(5, 30) {
         let (g, mut me, mut history) =
             (&mut Gen::from_size_and_seed(8, seed), Replica::<Json>::new(1), History::new(99));
         // So there are values that lost, and edits of removed ones.

@@ -8,6 +8,7 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::laws::op::below;
 use crdt_core::migrations::{Migration, Migrator};
 use crdt_core::{Causal, EditError, LwwRegister, Merge, OrSet, ReplicaId, Text, Timestamp, Writer};
+use crdt_test_cases::few_or_full;
 use quickcheck::Gen;
 
 crdt_core::fields! { struct Old { tags: OrSet<u64> } }
@@ -305,7 +306,7 @@ fn a_restore_stays_although_an_earlier_result_with_the_same_content_was_replaced
 #[test]
 fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_missed() {
     let (mut contests, mut misses) = (0, 0);
-    for seed in 0..150 {
+    for seed in 0..few_or_full(30, 150) {
         let g = &mut Gen::from_size_and_seed(10, seed);
         let (mut devices, mut runs) = (vec![(Device::with(&[100, 101, 102]), BTreeSet::new()); 3], Vec::new());
         let mut migrate = |(device, history): &mut (Device, BTreeSet<u64>), time_ms| {
@@ -371,5 +372,6 @@ fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_miss
         assert!(line == line_of(&device.0) || migrator().missed(&device.0).is_some(), "seed {seed}");
         contests += usize::from(runs.iter().any(|(_, other)| *other != line));
     }
-    assert!(contests > 50 && misses > 50, "{contests} contests, {misses} misses");
+    let floor = few_or_full(0, 50);
+    assert!(contests > floor && misses > floor, "{contests} contests, {misses} misses");
 }

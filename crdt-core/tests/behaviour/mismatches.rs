@@ -126,7 +126,7 @@ fn in_rust(number: u8, typed: &mut <Typed as DotStore>::Cursor<'_>, twin: &mut E
 #[test]
 fn a_typed_replica_keeps_the_bytes_of_an_untyped_one() {
     let mut unfit = 0;
-    for [fields, numbers, edits] in cases(few_or_full(100, 1_500)) {
+    for [fields, numbers, edits] in cases(few_or_full(40, 1_500)) {
         let (mut page, mut twin, mut rust) =
             (Replica::<Document>::new(1), Replica::<Document>::new(2), Replica::<Typed>::new(2));
         let (mut history, mut watch) = (History::new(9), ConflictWatch::new(Typed::plain_shape()));
@@ -157,7 +157,7 @@ fn a_typed_replica_keeps_the_bytes_of_an_untyped_one() {
         assert_eq!(rust.edit(|root| plain::assign_json(root, NOW, &json).unwrap()), Delta::new(), "{json}");
         unfit += rust.state.mismatches().len();
     }
-    assert!(unfit > few_or_full(100, 1_500), "{unfit}");
+    assert!(unfit > few_or_full(10, 1_500), "{unfit}");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use crdt_core::plain::{self, PlainErrorKind, splices_between};
 use crdt_core::types::map::LwwMap;
 use crdt_core::values::Fields;
 use crdt_core::{Json, OrMap, Text, Timestamp, Value, WholeJson, WholeList, WholeMap};
+use crdt_test_cases::few_or_full;
 use unicode_segmentation::UnicodeSegmentation as _;
 
 use crate::replica::{Replica, concurrently};
@@ -49,7 +50,7 @@ macro_rules! assign_laws {
 
             #[test]
             fn assign_is_the_inverse_of_read() {
-                for [common, mine, theirs] in cases(300) {
+                for [common, mine, theirs] in cases(few_or_full(30, 300)) {
                     let start = played(Replica::<$store>::new(1), &common);
                     let base = plain::read(&*start.state);
                     let goal = plain::read(&*played(start.fork(2), &theirs).state);
@@ -66,7 +67,7 @@ macro_rules! assign_laws {
 
             #[test]
             fn each_save_of_one_form_gives_its_data_and_a_repeated_one_writes_nothing() {
-                for [common, first, second] in cases(100) {
+                for [common, first, second] in cases(few_or_full(20, 100)) {
                     let mut here = played(Replica::<$store>::new(1), &common);
                     let mut base = plain::read(&*here.state).into();
                     let mut form = here.fork(2);
@@ -105,7 +106,7 @@ fn text_of(numbers: Vec<u8>) -> String {
 
 #[test]
 fn splices_lead_to_the_new_text_and_cut_no_grapheme() {
-    for [head, old, middle, new, tail] in cases(2_000).map(|rows| rows.map(text_of)) {
+    for [head, old, middle, new, tail] in cases(few_or_full(200, 2_000)).map(|rows| rows.map(text_of)) {
         let (before, after) = (format!("{head}{old}{middle}{tail}"), format!("{head}{new}{middle}{old}{tail}"));
         let is_edge = |text: &str, at| {
             at == text.chars().count()

@@ -13,6 +13,7 @@ use crdt_core::laws::{self, Step as Turn, Store};
 use crdt_core::types::tree::{DocumentTree, Parent};
 use crdt_core::undo::History;
 use crdt_core::{Causal, Delta, Document, Edit, EditError, Text, Timestamp, Tree};
+use crdt_test_cases::few_or_full;
 use quickcheck::{Arbitrary, Gen};
 
 use crate::replica::{Replica, concurrently, id};
@@ -160,7 +161,7 @@ fn siblings_keep_their_order_when_positions_run_out_and_a_concurrent_move_still_
 /// The laws draw few cycles by themselves.
 #[test]
 fn many_concurrent_moves_of_few_nodes_follow_the_specification() {
-    for seed in 0..rounds(10) {
+    for seed in 0..rounds(few_or_full(3, 10)) {
         let g = &mut Gen::from_size_and_seed(8, seed);
         let mut steps: Vec<_> = (0..5).map(|n| Turn::Edit(0, TreeOp::Create(n, 0, TextOp::arbitrary(g)))).collect();
         steps.extend([1, 2].map(|to| Turn::Meet { from: 0, to }));
@@ -207,7 +208,7 @@ fn followed(mut rows: Rows, changes: &[Change]) -> Rows {
 #[test]
 fn in_any_order_of_delivery_changes_tell_the_shape_and_a_move_moves_one_node() {
     let mut unnamed = 0;
-    for seed in 0..rounds(60) {
+    for seed in 0..rounds(few_or_full(10, 60)) {
         let g = &mut Gen::from_size_and_seed(8, seed);
         let mut replicas = [2, 3, 4].map(|number| (started().fork(number), History::<Pages>::new(9)));
         let mut deltas: Vec<Delta<Pages>> = Vec::new();
@@ -249,12 +250,12 @@ fn in_any_order_of_delivery_changes_tell_the_shape_and_a_move_moves_one_node() {
         });
         assert!(ends[0] == ends[1] && ends[1] == ends[2], "seed {seed}");
     }
-    assert!(unnamed > 5, "only {unnamed} moves displaced another node");
+    assert!(unnamed > 5 || !crdt_test_cases::is_full(), "only {unnamed} moves displaced another node");
 }
 
 #[test]
 fn undo_and_redo_pass_through_every_earlier_tree() {
-    for seed in 0..rounds(30) {
+    for seed in 0..rounds(few_or_full(5, 30)) {
         let (g, mut replica, mut history) = (&mut Gen::from_size_and_seed(8, seed), started(), History::new(99));
         let look = |tree: &Pages| (show(tree), rows(tree));
         let mut trees = vec![look(&replica.state)];

@@ -6,6 +6,7 @@ use crdt_core::clocks::Dot;
 use crdt_core::dot_store::DotStore as _;
 use crdt_core::plain::{ConvertError, Snapshot};
 use crdt_core::{Delta, Document, List, OrMap, Text, Timestamp, Tree, WholeJson, WholeList, WholeMap, plain};
+use crdt_test_cases::few_or_full;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -253,7 +254,7 @@ macro_rules! generator {
             #[test]
             fn each_row_keeps_its_own_owner_or_nothing_is_written() {
                 let (mut taken, mut refused) = (0, 0);
-                for seed in 0..40 {
+                for seed in 0..few_or_full(10, 40) {
                     let dice = &mut Dice(seed);
                     let mut both = Releases::with(&dice.board());
                     for step in 0..8 {
@@ -278,7 +279,8 @@ macro_rules! generator {
                         }
                     }
                 }
-                assert!(taken > 240 && refused > 15, "{taken} taken, {refused} refused");
+                assert!(taken > few_or_full(0, 240), "{taken} taken");
+                assert!(refused > 15 || !crdt_test_cases::is_full(), "{refused} refused");
             }
         }
     };

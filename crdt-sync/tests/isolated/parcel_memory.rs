@@ -7,6 +7,7 @@ use crdt_sync::internal::messages::Plan;
 use crdt_sync::sans_io::{Now, Replica};
 use crdt_sync::store::Loaded;
 use crdt_sync::{Config, Limits, ScopeId};
+use crdt_test_cases::few_or_full;
 
 use crate::allocator;
 
@@ -56,7 +57,7 @@ fn a_parcel_is_taken_in_at_six_times_its_length_at_most_beside_what_stays() {
     println!(
         "plan    elements  bytes   parcel      peak  stays (× the parcel; the state, and rows on their way to the disk)"
     );
-    for (plan, elements, len) in cases {
+    for &(plan, elements, len) in few_or_full(&cases[3..], &cases) {
         let (parcel, peak, stays) = cost(plan, elements, len);
         println!("{plan:<7?} {elements:>8} {len:>6} {parcel:>8} B {peak:>6.1} {stays:>6.1}");
         // An entry has a place in the state and a row for the disk, some two hundred bytes, however short it is.

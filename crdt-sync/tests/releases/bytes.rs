@@ -9,6 +9,7 @@ use crdt_core::types::Anchor;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::values::Float;
 use crdt_core::{Causal, Delta, Document, GCounter, GSet, LwwRegister, Merge as _, PnCounter, Value, VersionVector};
+use crdt_test_cases::few_or_full;
 
 use super::common::id;
 use super::samples::Samples;
@@ -111,11 +112,12 @@ fn stored_bytes_that_are_cut_or_have_a_bit_flipped_cause_no_panic() {
     ];
     for (bytes, accepts) in decoders {
         assert!(accepts(&bytes));
+        let places = (0..bytes.len()).step_by(if bytes.len() > 1_000 { few_or_full(23, 1) } else { 1 });
         let mut refused = 0;
-        for at in 0..bytes.len() {
+        for at in places.clone() {
             let flipped = [&bytes[..at], &[bytes[at] ^ 1 << (at % 8)], &bytes[at + 1..]].concat();
             refused += usize::from(!accepts(&flipped)) + usize::from(!accepts(&bytes[..at]));
         }
-        assert!(refused > bytes.len(), "{refused} of {}", 2 * bytes.len());
+        assert!(refused > places.len(), "{refused} of {}", 2 * places.len());
     }
 }

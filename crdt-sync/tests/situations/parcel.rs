@@ -8,6 +8,7 @@ use crdt_sync::internal::messages::Plan;
 use crdt_sync::sans_io::{Now, ParcelError, Replica};
 use crdt_sync::store::Storage;
 use crdt_sync::{Config, Limits, Mode, ScopeId};
+use crdt_test_cases::few_or_full;
 
 impl Net {
     fn request(&mut self, at: usize) -> Vec<u8> {
@@ -305,7 +306,7 @@ fn the_ticket_of_a_parcel_is_not_durable_before_the_edits_in_it() {
 #[test]
 fn random_parcels_do_what_full_merges_do() {
     let mut reached = [0; 3];
-    for seed in 0..60 {
+    for seed in 0..few_or_full(15, 60) {
         let mut random = seed as u64 * 2 + 1;
         let mut draw = |below: usize| {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -352,5 +353,5 @@ fn random_parcels_do_what_full_merges_do() {
             assert_eq!(here.seen(), expected.seen(), "seed {seed}");
         }
     }
-    assert!(reached.iter().all(|count| *count > 100), "repeated, fresh, refused: {reached:?}");
+    assert!(reached.iter().all(|count| *count > few_or_full(0, 100)), "repeated, fresh, refused: {reached:?}");
 }

@@ -112,13 +112,14 @@ fn every_parcel_seed_is_taken_in_and_is_what_would_be_written_today() {
 #[test]
 fn no_parcel_with_a_bit_flipped_and_a_seal_that_fits_does_harm() {
     for (name, input) in parcel::seeds() {
+        let step = few_or_full(7, 1);
         let mut refused = 0;
-        for at in 1..input.len() {
+        for at in (1..input.len()).step_by(step) {
             let mut flipped = input.clone();
             flipped[at] ^= 1 << (at % 8);
             refused += usize::from(!parcel::check(&flipped));
         }
-        assert!(refused > input.len() / 4, "{name}: only {refused} of {} were refused", input.len());
+        assert!(refused > input.len() / few_or_full(8 * step, 4), "{name}: only {refused} were refused");
     }
 }
 

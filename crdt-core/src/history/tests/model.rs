@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::prelude::rust_2024::*;
 
+use crdt_test_cases::few_or_full;
+
 use super::{All, people};
 use crate::Merge;
 use crate::types::sequence::tests::Chance;
@@ -130,7 +132,7 @@ fn read(all: &All) -> Read {
 
 #[test]
 fn several_writers_read_what_the_specification_says() {
-    for seed in 0..100 {
+    for seed in 0..few_or_full(20, 100) {
         let mut chance = Chance::new(seed);
         let mut people = people::<3>();
         let mut models = <[Model; 3]>::default();

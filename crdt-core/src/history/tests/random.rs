@@ -104,7 +104,7 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
 
 #[test]
 fn replicas_agree_whatever_they_undo() {
-    for seed in 0..SEEDS {
+    for seed in 0..few_or_full(8, SEEDS) {
         let people = together(seed, &mut Chance::new(seed));
         let bytes = people[0].state.encode();
         let decoded = Causal::<All>::decode(&bytes).unwrap();
