@@ -89,6 +89,10 @@ fn lifetimes_of_zero_and_without_end_work() {
 
 crdt_core::fields! { struct Inner { hits: Hits } }
 crdt_core::fields! { struct Outer { hits: Hits, inner: Inner, tenants: GMap<u8, Hits> } }
+crdt_core::fields! {
+    /// `Inner`, as a program without expiring maps declares it.
+    struct Older { hits: OrMap<String, OrMap<u64, Counter>> }
+}
 
 #[test]
 fn a_struct_removes_the_expired_keys_of_all_its_maps_in_batches() {
@@ -111,7 +115,6 @@ fn a_struct_removes_the_expired_keys_of_all_its_maps_in_batches() {
 
 #[test]
 fn programs_without_the_type_read_and_edit_it_as_nested_maps() {
-    crdt_core::fields! { struct Older { hits: OrMap<String, OrMap<u64, Counter>> } }
     let mut newer = Replica::<Inner>::new(1);
     let sent = newer.edit(|inner| inner.hits().entry("ada", at(0), ms(10)).add(2)).encode();
     let (mut page, mut older) = (Replica::<Document>::new(2), Replica::<Older>::new(3));

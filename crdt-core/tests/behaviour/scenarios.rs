@@ -474,10 +474,7 @@ mod maps {
 
 mod structs {
     use super::*;
-
-    crdt_core::fields! {
-        struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag }
-    }
+    use crate::sample::Cart;
 
     #[test]
     fn edits_of_different_fields_do_not_meet() {

@@ -39,6 +39,11 @@ crdt_core::fields! {
     }
 }
 
+crdt_core::fields! {
+    /// A small struct for any test that needs one. Each further struct compiles its own merge and codec.
+    pub struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag }
+}
+
 /// An element or key: four of each type, with the lengths at which codecs go wrong.
 pub trait Few {
     /// The value with this number, modulo four.

@@ -1,7 +1,7 @@
 //! Structs and documents write the same bytes; what a program does not know it keeps and passes on.
 
 use super::frame::accepted;
-use crate::sample::{Record, Sample};
+use crate::sample::{Cart, Record, Sample};
 use crdt_core::codec::decode;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::types::map::GMap;
@@ -47,7 +47,6 @@ fn a_struct_and_a_document_that_hear_the_same_write_the_same() {
 
 #[test]
 fn what_a_document_edits_a_struct_reads() {
-    crdt_core::fields! { struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag } }
     let mut app = writer(1);
     let mut relay = writer(2);
     let mut cart = Causal::<Cart>::new();

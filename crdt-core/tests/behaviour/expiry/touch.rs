@@ -1,10 +1,10 @@
 //! A touch extends a deadline, and undoes nothing.
 
 use crdt_core::undo::History;
-use crdt_core::{Causal, Counter, Delta, Document, Edit, ExpiringMap, List, OrMap, Text, plain};
+use crdt_core::{Causal, Counter, Delta, Document, Edit, ExpiringMap, List, Text, plain};
 use serde_json::json;
 
-use super::{Inner, Visits, assert_whole_visit, at, ms, start_visit};
+use super::{Inner, Older, Visits, assert_whole_visit, at, ms, start_visit};
 use crate::replica::{Replica, concurrently, done};
 
 fn touch(visits: &mut Edit<'_, Visits>) {
@@ -80,7 +80,6 @@ fn an_undo_takes_back_a_touch() {
 
 #[test]
 fn programs_without_touches_pass_them_on_and_do_not_count_them() {
-    crdt_core::fields! { struct Older { hits: OrMap<String, OrMap<u64, Counter>> } }
     let mut newer = Replica::<Inner>::new(1);
     let _ = newer.edit(|inner| inner.hits().entry("ada", at(0), ms(10)).add(2));
     let _ = newer.edit(|inner| assert!(inner.hits().touch("ada", at(9), ms(10))));
