@@ -4,7 +4,6 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_sync::drive::tcp;
 use crdt_sync::service::*;
 use tokio::net::TcpListener;
 
@@ -21,8 +20,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let address = listener.local_addr()?;
 
         // Each node is told only the address of the first one. It takes part until the two services are dropped.
-        let listening = tcp::listen(&node, listener, Security::Plain);
-        let members = tcp::join(&node, Membership::new(address, seed.clone()), Security::Plain);
+        let listening = listen(&node, listener, Security::Plain);
+        let members = join(&node, Membership::new(address, seed.clone()), Security::Plain);
         seed.get_or_insert(address.to_string());
 
         node.edit(|requests| requests.add(1)).await?;

@@ -12,7 +12,7 @@ use axum::extract::State;
 use axum::http::header::{COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::routing::get;
-use crdt_sync::drive::tcp::{self, Security};
+use crdt_sync::drive::tcp;
 use crdt_sync::drive::{ReadError, Session};
 use crdt_sync::service::*;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -43,7 +43,7 @@ pub(crate) async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
     let plain = Security::Plain;
-    let _links = (tcp::listen(&one, listener, plain.clone()), tcp::connect(&two, address.to_string(), plain));
+    let _links = (listen(&one, listener, plain.clone()), tcp::connect(&two, address.to_string(), plain));
     println!("  server 2, show: {}", request(second, "GET", "", &mut cookie).await?);
     println!("  server 2, save Ada L.: {}", request(second, "POST", "Ada L.", &mut cookie).await?);
     println!("  server 1, show: {}", request(first, "GET", "", &mut cookie).await?);
