@@ -29,6 +29,7 @@ pub use crate::types::map::or_map::MarkedEntry;
 pub use crate::types::record::node::NodeEntry;
 pub use crate::types::rich_text::first::Rewrite as StyleRewrite;
 pub use crate::types::view::{Stored, View};
+pub use crate::visibility::Sender;
 
 // For `fields!`, which also expands in crates without `alloc`.
 pub use crate::state::edit::fill::Built;
@@ -45,8 +46,11 @@ pub use alloc::{boxed::Box, vec::Vec};
 #[cfg(feature = "laws")]
 pub use crate::laws::{
     edit_wins::EditWinsList,
+    execution::events::Execution,
+    op::restore::RestoreOp,
     spec::counter::{Counting, Restoring},
     spec::map::{AddWinsMap, BothFields, CreatedKeys},
     spec::register::{EverySibling, LastWriter},
     spec::set::{AddWins, GrowOnly},
+    store::StoreValue,
 };

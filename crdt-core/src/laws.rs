@@ -130,7 +130,7 @@ mod plain;
 mod resolver;
 pub mod spec;
 mod state_based;
-mod store;
+pub(crate) mod store;
 mod subject;
 mod tally;
 mod world;
@@ -149,8 +149,8 @@ pub use law::{Broken, Law};
 pub use plain::{EnrolledPlain, Plain, PlainOp};
 pub use resolver::check_resolver;
 pub use state_based::{EnrolledState, StateBased};
-pub use store::{Enrolled, Store, StoreOp, StoreValue};
-pub use subject::{OpOf, Refused, Subject, ValueOf};
+pub use store::{Enrolled, Store, StoreOp};
+pub use subject::{Refused, Subject};
 pub use tally::Tally;
 
 // Rust exports a macro from the root of its crate, where the docs hide these two.

@@ -133,7 +133,7 @@ pub mod clocks {
 pub mod conflicts {
     #[cfg(not(crdt_small))]
     pub use crate::visibility::mismatch::Mismatch;
-    pub use crate::visibility::{Conflict, ConflictKind, ConflictWatch, Sender};
+    pub use crate::visibility::{Conflict, ConflictKind, ConflictWatch};
 }
 
 /// The traits of the data types that a [`Causal`] can hold. You need them for generic code, or to write such a type.

@@ -235,6 +235,7 @@ impl Fill {
             options,
             &mut |edit| Document::write_plain(edit, writing).map(drop),
             &|_| Ok::<(), EditError>(()),
+            None,
         )?;
 
         // Move the changes to the real container: shift the indexes of its items, and replace the start of each path.

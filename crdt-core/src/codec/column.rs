@@ -13,7 +13,6 @@ use crate::value::{Element, Fields, Float, Value};
 /// untyped writers agree.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
-#[doc(hidden)]
 pub enum ColumnTag {
     /// Values of several types, or of a type without a column of its own: each names its type.
     Mixed = 0,

@@ -115,11 +115,6 @@ impl Shape {
         self.fields.iter_mut().find(|field| field.0 == name).map(|(_, shape)| shape)
     }
 
-    /// Returns the shape of the items or values, to set its options.
-    pub fn item_mut(&mut self) -> Option<&mut Self> {
-        self.item.as_deref_mut()
-    }
-
     /// Returns how it is stored.
     #[must_use]
     pub fn kind(&self) -> Option<Kind> {

@@ -20,7 +20,6 @@ use crate::types::record::overwrite::swap;
 use crate::{Causal, Document};
 
 /// An overwrite with all that a history needs from the state, so that it can wait while further edits are made.
-#[doc(hidden)]
 pub struct RecordedOverwrite {
     overwrite: Overwrite,
     entry: <Document as DotStore>::Entry,

@@ -19,7 +19,6 @@ use crate::state::query::Untimed;
 use crate::state::store::DotStore;
 
 /// The writes that a rewrite has replaced, each with the one that stands for it now.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Rewrite(Vec<Replacement>);
 

@@ -12,13 +12,14 @@ use std::vec;
 mod document;
 mod json;
 mod list;
+pub(crate) mod restore;
 mod rich_text;
 mod text;
 mod tree;
 
 pub use document::{NodeOp, NodesOp};
 #[cfg(test)]
-pub use json::TupleOp;
+pub(crate) use json::TupleOp;
 pub use json::{JsonOp, JsonValue};
 pub use list::ListOp;
 pub use rich_text::RichTextOp;
@@ -268,30 +269,6 @@ impl Arbitrary for CounterOp {
 impl Operation for CounterOp {
     fn alphabet() -> Vec<Self> {
         vec![Self::Add(1), Self::Sub(2)]
-    }
-}
-
-/// An edit of a counter whose removals are undone.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum RestoreOp {
-    /// Count up by this much.
-    Add(u8),
-    /// Remove all increments.
-    Clear,
-    /// Remove all increments, and undo that.
-    ClearAndUndo,
-}
-
-impl Arbitrary for RestoreOp {
-    fn arbitrary(g: &mut Gen) -> Self {
-        one_of(g, &[Self::Add(1), Self::Add(1), Self::Add(200), Self::Clear, Self::ClearAndUndo, Self::ClearAndUndo])
-    }
-}
-
-impl Operation for RestoreOp {
-    fn alphabet() -> Vec<Self> {
-        vec![Self::Add(1), Self::Clear, Self::ClearAndUndo]
     }
 }
 

@@ -6,9 +6,9 @@ use std::fmt::Debug;
 use std::prelude::rust_2024::*;
 
 /// The edits that can be made to a subject.
-pub type OpOf<T> = <<T as Subject>::Spec as Specification>::Op;
+pub(super) type OpOf<T> = <<T as Subject>::Spec as Specification>::Op;
 /// The value that a reader of a subject sees.
-pub type ValueOf<T> = <<T as Subject>::Spec as Specification>::Value;
+type ValueOf<T> = <<T as Subject>::Spec as Specification>::Value;
 
 /// An edit was refused, for this reason. The state must not have changed.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -11,7 +11,8 @@
 // that it tested them. `law.rs` states the numbered laws.
 
 use super::erased::{Author, Opaque, State};
-use super::execution::{EventId, EventSet, Execution};
+use super::execution::events::Execution;
+use super::execution::{EventId, EventSet};
 use super::history::{History, Step};
 use super::lattice::{check_pair, check_state, check_triple};
 use super::law::{Broken, Law};

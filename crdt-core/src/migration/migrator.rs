@@ -117,7 +117,6 @@ pub enum Need {
 }
 
 /// Spares [`Migrator::digest`] its walk through the old fields.
-#[doc(hidden)]
 #[derive(Default, Debug)]
 pub struct OldFieldsCache {
     /// The old fields. It is `None` before the first digest.

@@ -109,7 +109,6 @@ pub fn assign_serde_from<'a, S: DotStore, T: Serialize + DeserializeOwned>(
 }
 
 /// The part of [`assign_serde`] after the conversions, for crdt-sync, whose errors keep the [`PlainError`].
-#[doc(hidden)]
 pub fn assign_rows<'a, S: DotStore>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,
@@ -122,7 +121,6 @@ pub fn assign_rows<'a, S: DotStore>(
 }
 
 /// The same for [`assign_serde_from`].
-#[doc(hidden)]
 pub fn save_rows<'a, S: DotStore>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,

@@ -77,7 +77,8 @@ where
             f(&mut self.history, root);
             Ok::<(), EditError>(())
         };
-        let (delta, report) = self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(())).unwrap();
+        let (delta, report) =
+            self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(()), None).unwrap();
         let merged = twin.merge_changes(&delta);
         let bytes = self.state.encode();
         assert!(twin.encode() == bytes, "the delta is not what the edit did");

@@ -50,7 +50,7 @@ fn outcome(is_in_place: bool, then: Then) -> Outcome {
 
     // Ask for the delta with its entries and for the removed entries. The check of the delta accepts everything.
     let options = EditOptions { reporting: None, has_entries: true, has_removed: true, unchecked_max: usize::MAX };
-    let edited = state.try_edit_with(&mut writer, options, &mut edit, &|_| Ok(()));
+    let edited = state.try_edit_with(&mut writer, options, &mut edit, &|_| Ok(()), None);
 
     state.validate().unwrap();
     let delta_and_removed = edited.ok().map(|(delta, report)| (delta.encode(), report.removed));

@@ -186,6 +186,7 @@ impl<S: DotStore> Causal<S> {
     ///
     /// # Errors
     /// Those of [`try_edit`](Self::try_edit), and any error that `allow` returns.
+    #[doc(hidden)]
     pub fn try_edit_if<R, E: From<EditError>>(
         &mut self,
         writer: &mut Writer,
@@ -320,6 +321,7 @@ impl<S: DotStore> Causal<S> {
     }
 
     /// Merges a delta and returns the entries that were added and removed.
+    #[doc(hidden)]
     pub fn merge_effect(&mut self, delta: &Delta<S>) -> Effect<S> {
         let effect = self.effect_of(delta);
         self.merge(delta);
@@ -328,6 +330,7 @@ impl<S: DotStore> Causal<S> {
 
     /// Returns the dots whose entries a merge of this delta would add, remove or replace. Does not merge it. Use this
     /// to maintain an index beside the state.
+    #[doc(hidden)]
     #[must_use]
     pub fn moves_of(&self, delta: &Delta<S>) -> Moves {
         Moves {
@@ -504,12 +507,6 @@ impl<S: DotStore> Causal<S> {
     #[must_use]
     pub fn dots_digest(&self) -> u64 {
         self.held.live.digest().wrapping_add(self.seen.digest().rotate_left(32))
-    }
-
-    /// Returns a hash of the live dots: equal sets of live dots have equal hashes. Takes O(1).
-    #[must_use]
-    pub fn live_digest(&self) -> u64 {
-        self.held.live.digest()
     }
 
     /// Returns a hash of the encoded state (XXH3, 128 bits). Equal states have equal hashes on every platform.

@@ -37,7 +37,6 @@ use crate::types::json::shown::is_of_seed;
 use crate::{Causal, ReplicaId, Value};
 
 /// What a replica knows of the sender of a delta.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Sender {
     /// The dots that the delta retires.

@@ -171,14 +171,6 @@ fn add_remains<S: DotStore>(store: &S, remains: &mut Vec<(Dot, DotRun)>) {
 }
 
 impl<S: DotStore> Causal<S> {
-    /// Whether [`Edit::sweep_hidden`] would remove something. This visits all entries.
-    #[must_use]
-    pub fn has_hidden(&self) -> bool {
-        let mut hidden = Vec::new();
-        add_remains(&self.held.store, &mut hidden);
-        hidden.iter().any(|(item, _)| self.seen.contains(*item))
-    }
-
     /// Copies this state as if it had never seen the hidden entries, apart from those of `writer`, nor the dots of `unseen`.
     pub(crate) fn never_hidden(&self, shape: &Shape, writer: Option<ReplicaId>, mut unseen: DotSet) -> Self {
         let hidden = HiddenEntries::find(&self.held, shape, &|_| true);

@@ -1,6 +1,6 @@
 //! Typed structs under the laws.
 
-use crdt_core::laws::op::RestoreOp;
+use crdt_core::internal::RestoreOp;
 use crdt_core::laws::{Enrolled, Refused, Store};
 use crdt_core::undo::History;
 use crdt_core::{Counter, EwFlag, List, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, Text};

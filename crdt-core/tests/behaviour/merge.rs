@@ -331,12 +331,12 @@ fn what_is_live_is_counted_listed_and_found() {
     assert_eq!((state.live_len(), state.live()), (3, live.clone()));
     assert_eq!((state.summary().seen, state.summary().live), (state.seen().clone(), live));
     assert!(state.is_live(dot(1, 1)) && !state.is_live(dot(1, 2)) && !state.is_live(dot(7, 7)));
-    let digest = state.live_digest();
-    assert_ne!(digest, four().live_digest());
     let mut back = four();
     back.merge(retiring(DotSet::new(), dots([(1, 2)])));
-    assert_eq!(back.live_digest(), digest, "of the live dots alone");
-    assert_eq!(Causal::<Tags>::new().live_digest(), 0);
+    assert_eq!(back.live(), state.live());
+    assert_ne!(back.dots_digest(), four().dots_digest(), "the same dots are seen, and fewer are live");
+    back.merge(retiring(dots([(3, 1)]), DotSet::new()));
+    assert_eq!(back.dots_digest(), state.dots_digest(), "the same dots, by other merges");
 }
 
 #[test]

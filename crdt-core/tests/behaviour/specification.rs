@@ -49,7 +49,7 @@ fn fault(text: &str) -> Option<String> {
 fn specifications_import_nothing_of_the_implementation() {
     let laws = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/laws");
     let mut files: Vec<_> = fs::read_dir(laws.join("spec")).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.push(laws.join("execution.rs"));
+    files.extend([laws.join("execution.rs"), laws.join("execution/events.rs")]);
     assert!(files.len() >= 8, "the specifications are where they were: {files:?}");
     for file in files {
         let text = fs::read_to_string(&file).unwrap();

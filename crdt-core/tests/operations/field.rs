@@ -117,7 +117,7 @@ impl Field {
                 black_box(there.merge_changes(&Delta::decode(&sent).unwrap()));
             }
         });
-        assert_eq!(here.live_digest(), there.live_digest());
+        assert_eq!(here.live(), there.live());
         vec![("edit", edit), ("undo and redo", undo), ("merge elsewhere", merge), ("bytes", bytes)]
     }
 }

@@ -78,7 +78,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
             // Twice its weight bounds an entry's bytes, so only heavier entries than this need `check`.
             let options = EditOptions { reporting, has_entries, has_removed, unchecked_max: bytes_max / 2 };
             let rollback = rollback.and_then(|rollback| rollback.downcast_mut());
-            state.try_edit_with_rollback(writer, options, &mut edit, &check, rollback).map(|(delta, made)| {
+            state.try_edit_with(writer, options, &mut edit, &check, rollback).map(|(delta, made)| {
                 *report = made;
                 delta
             })

@@ -5,9 +5,9 @@ use std::borrow::Cow;
 
 use crdt_core::changes::{Change, Path};
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::conflicts::{Conflict, ConflictWatch, Sender};
+use crdt_core::conflicts::{Conflict, ConflictWatch};
 use crdt_core::dot_store::DotStore;
-use crdt_core::internal::{Checkpoint, Moves, Outline};
+use crdt_core::internal::{Checkpoint, Moves, Outline, Sender};
 use crdt_core::migrations::Migration;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{Causal, Delta, Document, EditError, Merge as _, ReplicaId, Writer};
@@ -174,7 +174,7 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
             Cow::Owned(delta) => Cow::Owned(M::into_delta(delta)),
             Cow::Borrowed(delta) => Cow::Borrowed(M::as_delta(delta)),
         };
-        self.merge_reporting_from(delta, outline)
+        self.merge_reporting(delta, outline)
     }
 
     fn mark(&mut self, writer: &mut Writer) -> Dot {

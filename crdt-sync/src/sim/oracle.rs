@@ -23,7 +23,8 @@ pub(super) mod sessions;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::laws::execution::{EventId, EventSet, Execution};
+use crdt_core::internal::Execution;
+use crdt_core::laws::execution::{EventId, EventSet};
 use crdt_core::laws::spec::Specification;
 use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Causal, Delta, Merge, ReplicaId};

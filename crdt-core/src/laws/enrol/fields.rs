@@ -20,7 +20,7 @@ macro_rules! enrol_fields {
                 $crate::enrol_fields!(@perform cursor, op, $($field: $store),+)
             }
 
-            fn read(&self) -> $crate::laws::StoreValue<Self> {
+            fn read(&self) -> $crate::internal::StoreValue<Self> {
                 $crate::enrol_fields!(@read self, $($field),+)
             }
 

@@ -125,7 +125,7 @@ mod swept {
 
     macro_rules! enrol_sweeping {
         ($($sweep:ident)+) => { $(
-            crate::fields! { pub struct $sweep { json: Json } }
+            crate::fields! { struct $sweep { json: Json } }
 
             impl Enrolled for $sweep {
                 type Spec = spec::SweptJson;
@@ -260,7 +260,7 @@ mod tuples {
 
     macro_rules! enrol_tuple {
         ($name:ident, $json:ident) => {
-            crate::fields! { pub struct $name { json: $json } }
+            crate::fields! { struct $name { json: $json } }
 
             impl Enrolled for $name {
                 type Spec = spec::$name;

@@ -53,7 +53,7 @@ impl Operation for JsonOp {
 /// An edit of the tuple under one key of JSON. The first number of a write is its timestamp.
 #[cfg(test)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TupleOp {
+pub(crate) enum TupleOp {
     /// Sets the whole tuple. One of another length is removed first.
     Set(u8, Vec<u8>),
     /// Sets the first number by its index, if there is a tuple.

@@ -2,7 +2,8 @@
 
 use super::Specification;
 use crate::laws::execution::{EventId, View};
-use crate::laws::op::{CounterOp, Increment, RestoreOp, RightsOp};
+use crate::laws::op::restore::RestoreOp;
+use crate::laws::op::{CounterOp, Increment, RightsOp};
 use std::collections::BTreeMap;
 
 /// The sum of all visible increments.

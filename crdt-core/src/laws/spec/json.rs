@@ -228,13 +228,13 @@ impl Specification for WholeJsonValues {
 #[cfg(test)]
 #[derive(Debug)]
 #[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
-pub struct SweptJson;
+pub(crate) struct SweptJson;
 
 /// The values that a reader may see. A state has one. Two of these are equal if they share a value.
 #[cfg(test)]
 #[derive(Debug)]
 #[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
-pub struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
+pub(crate) struct AnyOf(pub(crate) Vec<BTreeMap<Vec<u8>, JsonValue>>);
 
 #[cfg(test)]
 impl PartialEq for AnyOf {

@@ -13,12 +13,12 @@ use std::prelude::rust_2024::*;
 /// has replaced. A removal and a creation replace all that they saw.
 #[derive(Debug)]
 #[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
-pub struct MergedTuple;
+pub(crate) struct MergedTuple;
 
 /// Like [`MergedTuple`], but the tuple of the greatest creation shows, with only the writes that were made in it.
 #[derive(Debug)]
 #[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
-pub struct WholeTuple;
+pub(crate) struct WholeTuple;
 
 /// A length, and in `WholeJson` the creation.
 type Family = (usize, Option<EventId>);

@@ -27,28 +27,20 @@ impl<S: DotStore> Causal<S> {
     ///
     /// Reads each place that the delta touches once before and once after the merge, however many entries are there.
     pub fn merge_changes(&mut self, delta: &Delta<S>) -> Vec<Change> {
-        self.merge_changes_and_unseen(delta).0
+        self.merge_reporting(Cow::Borrowed(delta), Outline::Nothing).0
     }
 
-    /// Like [`merge_changes`](Self::merge_changes). Also returns the places under keys of maps that were written to, and
-    /// show nothing before and after. A tombstone there, as in an [`LwwMap`](crate::types::map::LwwMap), makes the key above it come or go.
+    /// Like [`merge_changes`](Self::merge_changes), with only one change for each new thing that is outlined. An empty
+    /// state takes over the entries of an owned delta without a copy.
     ///
-    /// If items of lists came, went or moved, the place of one of them follows. [Indexes](crate::changes::Observed::Index) hold for one merge.
-    /// Where changes and places of several merges stand in a row, this tells where each merge ends.
-    pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
-        self.merge_reporting(delta, Outline::Nothing)
-    }
-
-    /// Like [`merge_changes_and_unseen`](Self::merge_changes_and_unseen), with only one change for each new thing that
-    /// is outlined.
+    /// Also returns the places under keys of maps that were written to, and show nothing before and after. A tombstone
+    /// there, as in an [`LwwMap`](crate::types::map::LwwMap), makes the key above it come or go.
+    ///
+    /// If items of lists came, went or moved, the place of one of them follows.
+    /// [Indexes](crate::changes::Observed::Index) hold for one merge. Where changes and places of several merges stand
+    /// in a row, this tells where each merge ends.
     #[doc(hidden)]
-    pub fn merge_reporting(&mut self, delta: &Delta<S>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
-        self.merge_reporting_from(Cow::Borrowed(delta), outline)
-    }
-
-    /// Like [`merge_reporting`](Self::merge_reporting). An empty state takes over the entries of an owned delta without a copy.
-    #[doc(hidden)]
-    pub fn merge_reporting_from(&mut self, delta: Cow<'_, Delta<S>>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
+    pub fn merge_reporting(&mut self, delta: Cow<'_, Delta<S>>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
         // A merge is one step: announce all its entries while the state is still as before.
         let mut reporter = Reporter::for_merge(self, Reporting { outline, is_in_order: false, has_paths: false });
         let retired = self.retired_by(&delta);
@@ -71,6 +63,7 @@ impl<S: DotStore> Causal<S> {
     /// This is cheaper than [`merge_changes`](Self::merge_changes), and less exact. For a set it returns the place of
     /// the set, not of each element. It may include places where the new write loses, so that nothing changes. If this
     /// state is empty, it returns only the root.
+    #[doc(hidden)]
     #[must_use]
     pub fn places_of(&self, delta: &Delta<S>) -> Vec<Path> {
         if self.held.len() == 0 {

@@ -10,7 +10,6 @@ use crate::state::store::DotStore;
 use crate::{Delta, EditError, Writer};
 
 /// What [`Causal::try_edit_with`] makes beside the edit.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct EditOptions {
     /// What its report says. Without this, the report is empty.
@@ -24,27 +23,13 @@ pub struct EditOptions {
 }
 
 impl<S: DotStore> Causal<S> {
-    /// Like [`try_edit_if`](Self::try_edit_if). The report says what merging the delta into the earlier state would have reported.
+    /// Like [`try_edit_if`](Self::try_edit_if). The report says what merging the delta into the earlier state would
+    /// have reported. An edit that succeeds fills `rollback`, if that is given.
     ///
     /// # Errors
     /// As [`try_edit_if`](Self::try_edit_if).
     #[doc(hidden)]
     pub fn try_edit_with<E: From<EditError>>(
-        &mut self,
-        writer: &mut Writer,
-        options: EditOptions,
-        f: &mut dyn FnMut(&mut S::Cursor<'_>) -> Result<(), E>,
-        allow: &dyn Fn(&Delta<S>) -> Result<(), E>,
-    ) -> Result<(Delta<S>, Report), E> {
-        self.try_edit_with_rollback(writer, options, f, allow, None)
-    }
-
-    /// Like [`try_edit_with`](Self::try_edit_with). An edit that succeeds fills `rollback`, if that is given.
-    ///
-    /// # Errors
-    /// As [`try_edit_if`](Self::try_edit_if).
-    #[doc(hidden)]
-    pub fn try_edit_with_rollback<E: From<EditError>>(
         &mut self,
         writer: &mut Writer,
         options: EditOptions,

@@ -46,13 +46,12 @@ use crate::state::store::DotStore;
 const SCANNED_MAX: usize = 8;
 
 /// The changes of a merge or an edit.
-#[doc(hidden)]
 #[derive(Default, Debug)]
 #[non_exhaustive]
 pub struct Report {
     /// See [`Causal::merge_changes`].
     pub changes: Vec<Change>,
-    /// See [`Causal::merge_changes_and_unseen`].
+    /// See [`Causal::merge_reporting`].
     pub unseen: Vec<Path>,
     /// See [`Causal::paths_of`]. Only an edit that asks for them has these.
     pub paths: Vec<Path>,
@@ -63,7 +62,6 @@ pub struct Report {
 }
 
 /// The options of a [`Report`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Reporting {
     /// The new things that are reported without their content.

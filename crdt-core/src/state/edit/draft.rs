@@ -76,7 +76,6 @@ impl<S: DotStore> Draft<S> {
     ///
     /// # Errors
     /// As [`edit`](Self::edit).
-    #[doc(hidden)]
     pub fn edit_reporting<R>(
         &mut self,
         wanted: Option<Reporting>,
@@ -116,14 +115,12 @@ impl<S: DotStore> Draft<S> {
     }
 
     /// Returns the delta of the steps so far. A copy of it lets the draft [return](Self::return_to) to this point.
-    #[doc(hidden)]
     #[must_use]
     pub fn delta(&self) -> &Delta<S> {
         &self.delta
     }
 
     /// Undoes the steps since the draft had this [`delta`](Self::delta), and forgets their refusal.
-    #[doc(hidden)]
     pub fn return_to(&mut self, delta: Delta<S>) {
         // A transaction rolls back only as a whole, so the earlier steps are made again.
         drop(self.resume());

@@ -19,7 +19,6 @@ use crate::state::rows::{Fill, RowReader, Rows, Times};
 use crate::state::store::DotStore;
 
 /// Rows on their way down to their container.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Built<'b> {
     pub(crate) fill: &'b Fill,

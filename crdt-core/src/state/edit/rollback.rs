@@ -12,7 +12,6 @@ use crate::state::store::DotStore;
 use crate::{Causal, Delta, Writer};
 
 /// What an edit has removed, kept for [`Causal::roll_back`].
-#[doc(hidden)]
 pub struct Rollback<S: DotStore> {
     /// The writer's last counter before the edit.
     started_at: u64,

@@ -11,7 +11,8 @@ use core::any::Any;
 
 use crdt_core::changes::Step;
 use crdt_core::clocks::DotSet;
-use crdt_core::conflicts::{Conflict, ConflictWatch, Sender};
+use crdt_core::conflicts::{Conflict, ConflictWatch};
+use crdt_core::internal::Sender;
 use crdt_core::plain::Shape;
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
