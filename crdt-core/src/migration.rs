@@ -51,7 +51,7 @@
 mod edits;
 mod fields;
 mod migrator;
-mod record;
+mod provenance;
 mod replaced;
 mod reports;
 mod results;

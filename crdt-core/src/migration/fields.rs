@@ -13,7 +13,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::record::Record;
+use super::provenance::Record;
 use super::{Migration, Part, insert_dots_of};
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;

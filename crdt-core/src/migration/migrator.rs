@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 
 use super::edits::{LeftoverSearch, Leftovers, count_edits, hidden_in_removed_results, restore_marker, tag};
 use super::fields::{add_dots_in_shape, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
-use super::record::Record;
+use super::provenance::Record;
 use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of, replaced};
 use crate::clock::dot::Dot;

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 use super::Migration;
 use super::fields::{field_of, fields_of};
-use super::record::{Record, bytes_of, element_of, numbers_of};
+use super::provenance::{Record, bytes_of, element_of, numbers_of};
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 use super::edits::edits_resting_on;
 use super::fields::{Field, field_of, in_field};
-use super::record::Record;
+use super::provenance::Record;
 use super::{Migration, Part, insert_dots_of, remover_of};
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;

@@ -18,7 +18,7 @@
 
 use alloc::vec::Vec;
 
-use super::record::Record;
+use super::provenance::Record;
 use super::{Migration, Part, insert_dots_of, is_removed};
 use crate::ReplicaId;
 use crate::clock::dot_set::DotSet;
