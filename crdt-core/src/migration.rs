@@ -14,7 +14,7 @@
 //! # Terms
 //!
 //! - A *result* is the data that one run has written into the new fields. It is identified by its writer's id.
-//! - A *record* says which edits of the old fields a result had seen. The others are *missed*.
+//! - A *provenance* says which edits of the old fields a result had seen. The others are *missed*.
 //! - A *dismissal* says that the application has dealt with some missed edits.
 //! - A *draft* is a result in a saved version that is about to be restored. The restore copies it, and it never shows.
 //! - A *restore marker* is a dot without an entry. It says from which result or draft a restore has copied.
@@ -26,14 +26,14 @@
 //! The upper 64 bits of an id hold the [`Part`] and the name of the migration. The lower 64 bits are its *payload*.
 //!
 //! ```text
-//!           part     name       payload
-//! result    0 (24) · name (40) · length of its bytes (24) · hash of its bytes (40)
-//! record    1 (24) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
-//! draft     2 (24) · name (40) · as a result
-//! dismissal 3 (24) · name (40) · hash of its record (64)
-//! restore   4 (24) · name (40) · end of the live result's id (24) · of the copied one's (24) · hash of state and time (16)
-//! sweep     5 (24) · name (40) · hash of the entries that it removes (64)
-//! remover   hash of the removed writer and its last counter (128)
+//!            part     name       payload
+//! result     0 (24) · name (40) · length of its bytes (24) · hash of its bytes (40)
+//! provenance 1 (24) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of its bytes (24)
+//! draft      2 (24) · name (40) · as a result
+//! dismissal  3 (24) · name (40) · hash of its bytes (64)
+//! restore    4 (24) · name (40) · end of the live result's id (24) · of the copied one's (24) · hash of state and time (16)
+//! sweep      5 (24) · name (40) · hash of the entries that it removes (64)
+//! remover    hash of the removed writer and its last counter (128)
 //! ```
 //!
 //! # Modules
@@ -41,7 +41,7 @@
 //! ```text
 //! migrator.rs   runs a migration, and finds the edits that its result has missed
 //! results.rs    decides which result stays
-//! record.rs     reads and writes records and dismissals
+//! provenance.rs reads and writes provenances and dismissals
 //! edits.rs      finds the edits of users in a result, and the entries to sweep
 //! reports.rs    reports the conflicts of a replaced result
 //! replaced.rs   finds the old fields that copies and plain reads leave out
@@ -102,7 +102,7 @@ pub struct Migration {
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
     Result,
-    Record,
+    Provenance,
     Draft,
     Dismissal,
     Restore,
@@ -181,8 +181,8 @@ impl Migration {
         dots.intersection(seen)
     }
 
-    /// Returns whether merging a state that a migration has returned changes more than its records. `written` are its
-    /// dots.
+    /// Returns whether merging a state that a migration has returned changes more than its provenances. `written` are
+    /// its dots.
     #[doc(hidden)]
     #[must_use]
     pub fn changes_data(written: &DotSet) -> bool {
@@ -197,7 +197,7 @@ impl Migration {
     /// Reads the migration and the part from an id. Returns `None` for any other writer, such as a user or a remover.
     fn of_writer(writer: ReplicaId) -> Option<(Self, Part)> {
         let upper = (u128::from_be_bytes(writer.to_bytes()) >> 64) as u64;
-        let parts = [Part::Result, Part::Record, Part::Draft, Part::Dismissal, Part::Restore, Part::Sweep];
+        let parts = [Part::Result, Part::Provenance, Part::Draft, Part::Dismissal, Part::Restore, Part::Sweep];
         let part = *parts.get(usize::try_from(upper >> NAME_BITS).ok()?)?;
         let has_name = upper >> (NAME_BITS - 1) & 1 == 1;
         has_name.then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))

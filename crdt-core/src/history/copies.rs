@@ -5,7 +5,7 @@
 //! the undo of step 1 has to remove dot 3. To *follow* a set of dots is to replace each original in it by its latest
 //! copy.
 
-use super::record::Record;
+use super::record::UndoEntry;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::state::store::DotStore;
@@ -79,13 +79,13 @@ impl Copies {
         dots
     }
 
-    /// Replaces the originals that the record of an edit names by their latest copies: the dots that the edit wrote,
-    /// and those in its *guards*, which list the dots that it left at the place of each removed entry.
+    /// Replaces the originals that the undo entry of an edit names by their latest copies: the dots that the edit
+    /// wrote, and those in its *guards*, which list the dots that it left at the place of each removed entry.
     ///
     /// Returns the number of sets of dots that it has examined, as a measure of its cost.
-    pub(super) fn follow_in<S: DotStore>(&self, record: &mut Record<S>) -> usize {
-        self.follow(&mut record.added);
-        record.guards.iter_mut().for_each(|guard| self.follow(&mut guard.rivals));
-        1 + record.guards.len()
+    pub(super) fn follow_in<S: DotStore>(&self, undo_entry: &mut UndoEntry<S>) -> usize {
+        self.follow(&mut undo_entry.added);
+        undo_entry.guards.iter_mut().for_each(|guard| self.follow(&mut guard.rivals));
+        1 + undo_entry.guards.len()
     }
 }

@@ -4,12 +4,12 @@
 //! `old` and the `new` dot, and has the writes `before` and `after`. That is enough to give the history what recording
 //! the edit would have.
 //!
-//! A *record* notes what one edit wrote and removed, and a *step* is the records that are undone together. The history
-//! keeps the entries that they name in two stores, `written` and `removed`.
+//! A *record* notes what one edit wrote and removed, and a *step* is the undo entries that are undone together. The
+//! history keeps the entries that they name in two stores, `written` and `removed`.
 
 use alloc::vec::Vec;
 
-use super::record::Record;
+use super::record::UndoEntry;
 use super::{History, Joins, Recording, Rewrite};
 use crate::clock::dot::Dot;
 use crate::state::edit::overwrite::Overwrite;
@@ -77,12 +77,12 @@ impl History<Document> {
             return false;
         }
 
-        // If the open step wrote the old value itself, the new dot only takes the place of the one that its records
-        // name.
+        // If the open step wrote the old value itself, the new dot only takes the place of the one that its undo
+        // entries name.
         let Some(named) = self.overwrites.replace(old, new) else { return true };
         self.overwrites.note_last(new);
 
-        // The history holds the write that its records name, and the latest one.
+        // The history holds the write that its undo entries name, and the latest one.
         if named == old {
             copy(&mut self.written, new);
         } else {
@@ -91,8 +91,9 @@ impl History<Document> {
         false
     }
 
-    /// Adds a record for an overwrite whose old value an undo has to bring back, and joins it to the latest step.
-    /// `left` is what the overwrite has left in the register. An undo brings the old write back only if that is unchanged.
+    /// Adds an undo entry for an overwrite whose old value an undo has to bring back, and joins it to the latest step.
+    /// `left` is what the overwrite has left in the register. An undo brings the old write back only if that is
+    /// unchanged.
     fn add_record(&mut self, overwrite: &Overwrite, copy: &CopyEntry<'_>, left: Context, seed: u64) {
         let Overwrite { old, new, .. } = *overwrite;
         self.adopt_seed(seed);
@@ -103,14 +104,14 @@ impl History<Document> {
         copy(&mut self.removed, old);
         self.removed.swap_write(old, old, overwrite.before.clone(), swap);
 
-        let mut record = Record::new();
-        record.added.insert(new);
-        record.written.insert(new);
-        record.removed.insert(old);
-        record.guard(old.into(), left);
+        let mut undo_entry = UndoEntry::new();
+        undo_entry.added.insert(new);
+        undo_entry.written.insert(new);
+        undo_entry.removed.insert(old);
+        undo_entry.guard(old.into(), left);
 
         // The entries are in the history's stores already, so the recording has none.
-        let step = Vec::from([record]);
+        let step = Vec::from([undo_entry]);
         let recording = Recording { step, removed: None, written: None, undone: None, rewrite: None, seed };
         self.add_recording(recording, Joins::Step);
     }

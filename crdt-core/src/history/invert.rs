@@ -15,7 +15,7 @@
 //!
 //! The *record* of an edit has two kinds of condition for removed entries. A *guard* has the rivals and tags that the
 //! edit left at their place, and a *nesting* the number of items that it left around them. *Rows* are the compact form
-//! in which a record keeps many new items, without their entries.
+//! in which an undo entry keeps many new items, without their entries.
 //!
 //! A *whole* item is removed together with all concurrent writes in it. These are *hidden* then, and any replica that
 //! has seen the removal may *sweep* them away. `whole(self.root)` is unrelated: it returns all entries of the state.
@@ -25,7 +25,7 @@ use alloc::vec::Vec;
 use super::copies::Copies;
 use super::duplicates::{Duplicate, duplicates};
 use super::origin::copies_of;
-use super::record::{Guard, Nesting, Record, Recorder, UndoMethod, first_of, undo_method, whole};
+use super::record::{Guard, Nesting, Recorder, UndoEntry, UndoMethod, first_of, undo_method, whole};
 use crate::EditError;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
@@ -49,13 +49,13 @@ struct Writes {
 }
 
 impl<S: DotStore> Recorder<'_, S> {
-    /// Undoes the edit of a record, and ends the record of that undo.
+    /// Undoes the edit of an undo entry, and ends the undo entry of that undo.
     ///
-    /// `removed` and `written` hold the record's entries. It may name dots of which `earlier` undos have written
+    /// `removed` and `written` hold the undo entry's entries. It may name dots of which `earlier` undos have written
     /// copies. `copies` has those of the present undo, and gets the new ones.
     pub(super) fn invert(
         &mut self,
-        record: &Record<S>,
+        undo_entry: &UndoEntry<S>,
         removed: &Indexed<S>,
         written: &Indexed<S>,
         earlier: &Copies,
@@ -65,7 +65,7 @@ impl<S: DotStore> Recorder<'_, S> {
         // are then removed. Such a removal takes a known dot, the remover. The entries of a removed result stay away,
         // as the remaining one has the same data.
         let mut outdated = DotSet::new();
-        for (writer, _) in record.removed.rows() {
+        for (writer, _) in undo_entry.removed.rows() {
             let last = self.last_seen(writer);
             if Migration::remover_of_result(writer, last).is_some_and(|remover| self.has_seen(remover)) {
                 outdated.insert_run(writer, 1, last);
@@ -73,7 +73,7 @@ impl<S: DotStore> Recorder<'_, S> {
         }
 
         // Nothing comes back into an item that was removed since.
-        for Nesting { dots, items_left } in &record.nestings {
+        for Nesting { dots, items_left } in &undo_entry.nestings {
             // Any remembered entry of the run tells how many items are around it now. There may be none, as the history
             // forgets the entries that a step wrote and removed again.
             let remembered = runs_among(removed, &set_of(*dots)).pop();
@@ -84,16 +84,16 @@ impl<S: DotStore> Recorder<'_, S> {
 
         // Nothing comes back to a place that others have changed since. `followed` replaces each dot by the copy that
         // this history has written of it, so that its own undos do not pass for such changes.
-        let added = copies.followed(&earlier.followed(&record.added));
-        let writes = self.trace_writes(record, written, &added);
-        for guard in &record.guards {
+        let added = copies.followed(&earlier.followed(&undo_entry.added));
+        let writes = self.trace_writes(undo_entry, written, &added);
+        for guard in &undo_entry.guards {
             let left = copies.followed(&earlier.followed(&guard.rivals));
             if !self.may_put_back(guard, &left, &writes, removed) {
                 outdated.insert_dots(guard.dots);
             }
         }
 
-        if let Err(error) = self.put_back(&record.removed.difference(&outdated), removed, copies) {
+        if let Err(error) = self.put_back(&undo_entry.removed.difference(&outdated), removed, copies) {
             return self.refuse(error);
         }
 
@@ -161,9 +161,9 @@ impl<S: DotStore> Recorder<'_, S> {
     }
 
     /// Finds out which of the dots that an edit has `added` are gone, and which copies others have written of them. The
-    /// undo has to remove those copies in their place. `written` holds the entries that the record wrote, apart from
-    /// its rows.
-    fn trace_writes(&self, record: &Record<S>, written: &Indexed<S>, added: &DotSet) -> Writes {
+    /// undo has to remove those copies in their place. `written` holds the entries that the undo entry wrote, apart
+    /// from its rows.
+    fn trace_writes(&self, undo_entry: &UndoEntry<S>, written: &Indexed<S>, added: &DotSet) -> Writes {
         let held = whole(self.root);
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
 
@@ -172,8 +172,8 @@ impl<S: DotStore> Recorder<'_, S> {
             // Search by the entries as they were written, as the history holds none under the dots of its copies.
             // `missing` are the written dots that are not live themselves. Those of rows need their entries built
             // first.
-            let missing = record.written.difference(&added.difference(&gone));
-            let in_rows = record.build_rows(&missing, held.live.seed());
+            let missing = undo_entry.written.difference(&added.difference(&gone));
+            let in_rows = undo_entry.build_rows(&missing, held.live.seed());
             for written in [&in_rows, written] {
                 Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
                     to_remove.union_with(&copies_of(held, written, at.dots, &at.entry, &to_remove));
@@ -208,7 +208,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 numbers.push((dots, entry));
             }
 
-            // A redo need not bring back a write in an item that is gone, so that is removed without a record.
+            // A redo need not bring back a write in an item that is gone, so that is removed without an undo entry.
             if removal.is_hidden {
                 self.retire_hidden(dots);
             }
@@ -278,8 +278,8 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_set(&replaced);
                 done += 1;
             } else {
-                // The stores on the path turn the entry into its copy. By `since`, the first dot that the open record
-                // has written, a text finds the characters that are back already.
+                // The stores on the path turn the entry into its copy. By `since`, the first dot that the open undo
+                // entry has written, a text finds the characters that are back already.
                 let since = first_of(self.added()).unwrap_or(next);
                 let query =
                     Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None, is_under_marks: false };

@@ -137,7 +137,7 @@ impl Comparison<'_> {
     /// Notes an entry of `side` as differing, unless the restore should leave it alone, and notes its copies on the
     /// `other` side.
     fn compare_entry<'s, S: DotStore>(&mut self, at: Located<S>, side: &mut Side<'s, S>, other: &mut Side<'s, S>) {
-        // A restore takes back no migration: neither its records, nor the fields that it has filled.
+        // A restore takes back no migration: neither its provenances, nor the fields that it has filled.
         if matches!(at.path.first(), Some(Step::Field(name)) if name == Migration::FIELD) {
             return;
         }

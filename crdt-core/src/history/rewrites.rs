@@ -38,20 +38,20 @@ impl Rewrite {
 }
 
 impl<S: DotStore> Recorder<'_, S> {
-    /// Returns what the recorded edit has replaced, if it is a rewrite. Its record must have ended.
+    /// Returns what the recorded edit has replaced, if it is a rewrite. Its undo entry must have ended.
     pub(super) fn rewrite(&self) -> Option<Rewrite> {
-        let [record] = &self.step[..] else { return None };
-        if record.removed.is_empty() {
-            let is_rewrite = record.added.len() == 1 && self.removes_nothing(first_of(&record.added)?);
+        let [undo_entry] = &self.step[..] else { return None };
+        if undo_entry.removed.is_empty() {
+            let is_rewrite = undo_entry.added.len() == 1 && self.removes_nothing(first_of(&undo_entry.added)?);
             return is_rewrite.then(Rewrite::default);
         }
-        if record.guards.iter().map(|guard| guard.dots.len()).sum::<u64>() != record.removed.len() {
+        if undo_entry.guards.iter().map(|guard| guard.dots.len()).sum::<u64>() != undo_entry.removed.len() {
             return None;
         }
 
         let mut replacements = Vec::new();
         let mut written = DotSet::new();
-        for (guard, old) in record.guards.iter().flat_map(|guard| guard.dots.iter().map(move |old| (guard, old))) {
+        for (guard, old) in undo_entry.guards.iter().flat_map(|guard| guard.dots.iter().map(move |old| (guard, old))) {
             let new = first_of(&guard.rivals).filter(|_| guard.rivals.len() == 1)?;
             let mut before = self.removed.get(old)?;
             let mut after = whole(self.root).entry(new)?;
@@ -77,7 +77,7 @@ impl<S: DotStore> Recorder<'_, S> {
         if replacements.len() as u64 > written.len() {
             replacements.clear();
         }
-        (written == record.added).then_some(Rewrite(replacements))
+        (written == undo_entry.added).then_some(Rewrite(replacements))
     }
 
     /// Returns whether a write that has replaced nothing only says that its key or element is absent, or its flag off.
@@ -106,7 +106,7 @@ impl<S: DotStore> History<S> {
     pub fn follow(&mut self, rewrite: &Rewrite) {
         let mut copies = Copies::default();
         for &Replacement { old, new } in &rewrite.0 {
-            // Copies are followed only from the dots that the records name.
+            // Copies are followed only from the dots that the undo entries name.
             if self.overwrites.is_latest(old) {
                 self.overwrites.end(self.stacks[UNDO].back_mut(), &mut self.written);
             }

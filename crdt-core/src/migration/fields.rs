@@ -1,7 +1,7 @@
 //! Tells the old fields of a migration from the new ones, and finds the fields that a saved version lacks.
 //!
-//! A migration fills new fields from old ones. A *result* is the data that one run has written, and its *record* lists
-//! the fields that it has filled.
+//! A migration fills new fields from old ones. A *result* is the data that one run has written, and its *provenance*
+//! lists the fields that it has filled.
 //!
 //! A *field* is identified by its names in the structs around it, and by its kind. So the register `title` and the text
 //! `title` are two fields, and a migration can fill one from the other. A field ends at the first store that is no
@@ -13,7 +13,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::provenance::Record;
+use super::provenance::Provenance;
 use super::{Migration, Part, insert_dots_of};
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
@@ -30,7 +30,7 @@ const LIBRARY_FIELDS: [&str; 3] = ["$authors", Migration::FIELD, Document::VOTER
 
 /// A field of a struct.
 pub(super) struct Field {
-    /// A hash of its path and its kind. Records store it, so it must never change.
+    /// A hash of its path and its kind. Provenances store it, so it must never change.
     pub(super) key: u64,
     pub(super) path: Path,
 }
@@ -92,9 +92,9 @@ fn filled_fields<S: DotStore>(held: &Indexed<S>, is_selected: &dyn Fn(Migration)
     live.rows().filter(|row| is_result(row.0)).for_each(|(writer, _)| insert_dots_of(writer, &live, &mut results));
     let mut fields = fields_of(held, &results);
 
-    // Only the records know the fields in which users have replaced all entries of a result.
-    for (_, record) in Record::all(held, &live).iter().filter(|(_, record)| is_result(record.result)) {
-        fields.extend_from_slice(&record.fields);
+    // Only the provenances know the fields in which users have replaced all entries of a result.
+    for (_, provenance) in Provenance::all(held, &live).iter().filter(|(_, provenance)| is_result(provenance.result)) {
+        fields.extend_from_slice(&provenance.fields);
     }
     fields
 }

@@ -1,7 +1,7 @@
 //! Runs a migration on one replica, and finds the edits of the old fields that its result has missed.
 //!
-//! A *result* is the data that one run has written into the new fields, and its *record* says which old edits it had
-//! seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users
+//! A *result* is the data that one run has written into the new fields, and its *provenance* says which old edits it
+//! had seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users
 //! that would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the
 //! writers.
 //!
@@ -14,7 +14,7 @@
 //!
 //! 1. [`Migrator::need`] decides whether a result must be computed.
 //! 2. [`Migrator::writer`] derives the id of that result from its bytes.
-//! 3. [`Migrator::finish`] joins the result, its record, and the removal of the losers and their leftovers.
+//! 3. [`Migrator::finish`] joins the result, its provenance, and the removal of the losers and their leftovers.
 //!
 //! For example, a migrator that is [reading](Migrator::reading) the old field copies the name "Plan" into the title.
 //! An old client then changes the name to "Late". If nobody has edited the title, the next run replaces the result by
@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 
 use super::edits::{LeftoverSearch, Leftovers, count_edits, hidden_in_removed_results, restore_marker, tag};
 use super::fields::{add_dots_in_shape, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
-use super::provenance::Record;
+use super::provenance::Provenance;
 use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of, replaced};
 use crate::clock::dot::Dot;
@@ -36,7 +36,7 @@ use crate::state::store::DotStore;
 use crate::{Causal, Document, EditError, Merge as _, ReplicaId, Writer};
 
 /// The number of times that a single old edit is enough to compute an unedited result again. Each further time takes
-/// twice as many edits, because every result leaves a record behind, and an old client may go on typing.
+/// twice as many edits, because every result leaves a provenance behind, and an old client may go on typing.
 const PROMPT_RENEWALS: usize = 32;
 
 /// A [`Migration`], with what a replica knows about it: its old fields, the time, and whether the replica may write.
@@ -112,7 +112,7 @@ pub enum Need {
     FirstResult,
     /// Its results are gone or outdated.
     NewResult,
-    /// Its result has no record. It gets one if the present data gives the same result.
+    /// Its result has no provenance. It gets one if the present data gives the same result.
     Comparison,
 }
 
@@ -232,8 +232,8 @@ impl Migrator {
         Ok(self.finish(state, Some((writer, fill_as(writer)?))))
     }
 
-    /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all later entries. Of a result that
-    /// has no record, as one of release `0dd9c20b`, it returns all old data.
+    /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all later entries.
+    /// Of a result that has no provenance, as one of release `0dd9c20b`, it returns all old data.
     ///
     /// If an earlier migration has filled the old fields, the edits that are hidden in its replaced results are missed, too.
     #[must_use]
@@ -255,7 +255,7 @@ impl Migrator {
     #[must_use]
     pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
         let Some(MissedDots { result, edits: history }) = self.missed_dots(state) else { return Causal::new() };
-        Record { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }.to_state(
+        Provenance { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }.to_state(
             self.migration,
             Part::Dismissal,
             None,
@@ -347,7 +347,7 @@ impl Migrator {
         let mut losers = self.losers(&results, is_needed);
         let mut remaining = results.winner().map(|winner| winner.writer);
 
-        // Add the new result and its record. A version that is being restored gets no records.
+        // Add the new result and its provenance. A version that is being restored gets no provenances.
         match result {
             Some((writer, result)) if is_needed => {
                 remaining = (!result.seen.is_empty()).then_some(writer);
@@ -356,27 +356,27 @@ impl Migrator {
                 // An empty result can outdate another one only if something was removed.
                 let needs_record = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
                 if needs_record && !is_restore {
-                    update.merge(self.record(state, &results, writer, &result));
+                    update.merge(self.provenance(state, &results, writer, &result));
                 }
                 update.merge(result);
             }
             // The present data gives a result that is live already, so that one counts as having seen this data.
             Some((writer, result)) if !is_restore && results.live().contains(&writer) => {
-                update.merge(self.record(state, &results, writer, &result));
+                update.merge(self.provenance(state, &results, writer, &result));
             }
             // The last live result goes only with its replacement.
             None if is_needed => losers.clear(),
             _ => {}
         }
 
-        // A reader that has the server's result also removes the records that only it has. They would make it replace
-        // the server's result after a restart, before it knows that it only reads.
+        // A reader that has the server's result also removes the provenances that only it has. They would make it
+        // replace the server's result after a restart, before it knows that it only reads.
         if let Role::Reader(at_server) = &self.role
             && results.live().iter().any(|writer| at_server.last(*writer) > 0)
         {
-            for (writer, record) in Record::all(&state.held, seen) {
-                let is_shared = at_server.last(writer) > 0 || at_server.last(record.result) > 0;
-                losers.extend((results.get(record.result).is_some() && !is_shared).then_some(writer));
+            for (writer, provenance) in Provenance::all(&state.held, seen) {
+                let is_shared = at_server.last(writer) > 0 || at_server.last(provenance.result) > 0;
+                losers.extend((results.get(provenance.result).is_some() && !is_shared).then_some(writer));
             }
         }
 
@@ -506,12 +506,14 @@ impl Migrator {
         Leftovers::find(self.migration, state, &LeftoverSearch { skipped, earlier: &self.earlier, losers, has_result })
     }
 
-    /// Gathers the results that a state has of this migration, with their records and the edits of users in them.
+    /// Gathers the results that a state has of this migration, with their provenances and the edits of users in them.
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
-        let records = Record::all(&state.held, &state.seen);
+        let provenances = Provenance::all(&state.held, &state.seen);
         // Finding the dots of the old fields and counting edits both walk the state, so they are passed as closures.
         let old = || self.present_history(state).live;
-        Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
+        Results::new(self.migration, &state.seen, &provenances, &old, &|it| {
+            count_edits(state, it.writer, &it.history.live)
+        })
     }
 
     /// Returns whether this replica must compute a result. A reader does so only if it has none, as it cannot replace a
@@ -532,8 +534,8 @@ impl Migrator {
             return false;
         }
 
-        // The winner's record may be from a schema with other old fields. So each entry that it lists and that is still
-        // live counts as present, wherever it lies, or it would pass for removed.
+        // The winner's provenance may be from a schema with other old fields. So each entry that it lists and that is
+        // still live counts as present, wherever it lies, or it would pass for removed.
         let mut present = self.present_history(state);
         let has_empty_field = fields_of(&state.held, &present.live).len() < count_fields(shape);
         present.live.union_with(&state.live_within(&history.live));
@@ -545,7 +547,7 @@ impl Migrator {
 
         // After the prompt renewals, it takes 2, 4, 8 and so on missed edits. And this replica must have all old edits
         // that the winner has seen (`covers`), or its new result would lose some of them.
-        let doublings = Record::count_states(self.migration, &state.seen).saturating_sub(PROMPT_RENEWALS).min(63);
+        let doublings = Provenance::count_states(self.migration, &state.seen).saturating_sub(PROMPT_RENEWALS).min(63);
         !may_be_erased && results.covers(&present, history) && (added + removed) >> doublings > 0
     }
 
@@ -565,9 +567,9 @@ impl Migrator {
         }
     }
 
-    /// Returns a state with a record that `result` has seen the present data. It is empty if the records of that result
-    /// say so already. `content` has the entries of the result.
-    fn record<S: DotStore>(
+    /// Returns a state with a provenance that `result` has seen the present data. It is empty if the provenances of
+    /// that result say so already. `content` has the entries of the result.
+    fn provenance<S: DotStore>(
         &self,
         state: &Causal<S>,
         results: &Results,
@@ -584,7 +586,7 @@ impl Migrator {
         insert_dots_of(result, &content.seen, &mut dots);
         let fields = fields_of(&content.held, &dots);
         let sizes: Vec<_> = fields.iter().map(|field| in_field(&content.held, &dots, *field).len()).collect();
-        let record = Record { result, time_ms: self.time_ms, fields, sizes, history };
-        record.to_state(self.migration, Part::Record, self.note.as_deref())
+        let provenance = Provenance { result, time_ms: self.time_ms, fields, sizes, history };
+        provenance.to_state(self.migration, Part::Provenance, self.note.as_deref())
     }
 }

@@ -1,17 +1,18 @@
-//! Reads and writes the records that say which edits of the old fields the result of a migration has seen.
+//! Reads and writes the provenances that say which edits of the old fields the result of a migration has seen.
 //!
 //! A *result* is the data that one run of a migration has written, under a writer id of its own. The *payload* is the
 //! lower half of such an id.
 //!
-//! Each record is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id
+//! Each provenance is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id
 //! repeats the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
 //!
-//! For example, a result is computed from a set in which the dots 1 and 3 are live, and 2 was removed. Its record has
-//! `seen = {1, 2, 3}` and `live = {1, 3}`. If 4 is live later and 1 is gone, it has missed an insertion and a removal.
+//! For example, a result is computed from a set in which the dots 1 and 3 are live, and 2 was removed. Its provenance
+//! has `seen = {1, 2, 3}` and `live = {1, 3}`. If 4 is live later and 1 is gone, it has missed an insertion and a
+//! removal.
 //!
 //! ```text
-//! record := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
-//!           · bytes (sizes of those fields, 8 bytes each)?
+//! provenance := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
+//!               · bytes (sizes of those fields, 8 bytes each)?
 //! ```
 //! A *dismissal* says that the application has dealt with missed edits. It has the same format, with only the dots that
 //! were missed, and no time or fields.
@@ -33,11 +34,13 @@ use crate::state::store::DotStore;
 use crate::{Causal, Document, ReplicaId, Value, Writer};
 
 const FORMAT: u8 = 1;
-/// The width of the hash at the end of a record's id. The last 16 bits of the result's id stand above it.
-const RECORD_HASH_BITS: u32 = 24;
+/// The width of the hash at the end of a provenance's id. The last 16 bits of the result's id stand above it.
+const PROVENANCE_HASH_BITS: u32 = 24;
 
-/// A record or a dismissal. The id of its writer says which.
-pub(super) struct Record {
+/// Says which edits of the old fields a result had seen, and which fields it has filled.
+///
+/// A dismissal is stored as one, too. The id of its writer tells the two apart.
+pub(super) struct Provenance {
     /// The writer of the result that it is about.
     pub(super) result: ReplicaId,
     /// The time at which the result was computed, in milliseconds since 1970.
@@ -50,28 +53,31 @@ pub(super) struct Record {
     pub(super) history: Summary,
 }
 
-impl Record {
-    /// Reads the records and dismissals of all migrations among `dots`, with their writers. Skips those of an unknown
-    /// format.
+impl Provenance {
+    /// Reads the provenances and dismissals of all migrations among `dots`, with their writers. Skips those of an
+    /// unknown format.
     pub(super) fn all<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<(ReplicaId, Self)> {
         let read = |writer| {
-            Migration::of_writer(writer).filter(|(_, part)| matches!(part, Part::Record | Part::Dismissal))?;
+            Migration::of_writer(writer).filter(|(_, part)| matches!(part, Part::Provenance | Part::Dismissal))?;
             Some((writer, Self::decode(&element_of(held, Dot::known(writer, 1))?)?))
         };
         dots.rows().filter_map(|(writer, _)| read(writer)).collect()
     }
 
-    /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
-    /// The [`note`](super::replaced) of the dropped fields follows the record, and has no part in its id.
+    /// Returns a state that holds this provenance. If the data type is no struct, or the provenance is too large, it
+    /// has only the dot. The [`note`](super::replaced) of the dropped fields follows the provenance, and has no part in
+    /// its id.
     pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part, note: Option<&[u8]>) -> Causal<S> {
         let bytes = self.encode();
-        // Equal records get equal ids, so they merge into one. The id of a record also has the number of edits seen,
-        // and the end of the id of its result; `edits_seen` reads both.
+        // Equal provenances get equal ids, so they merge into one. The id of a provenance also has the number of edits
+        // seen, and the end of the id of its result; `edits_seen` reads both.
         let user_edits = self.history.seen.difference(&Migration::dots_among(&self.history.seen)).len();
         let result_tag = u64::from(payload_of(self.result) as u16);
         let hash = xxh3_64(&bytes);
-        let payload = if part == Part::Record {
-            user_edits.min(LENGTH_MAX) << HASH_BITS | result_tag << RECORD_HASH_BITS | hash >> (64 - RECORD_HASH_BITS)
+        let payload = if part == Part::Provenance {
+            user_edits.min(LENGTH_MAX) << HASH_BITS
+                | result_tag << PROVENANCE_HASH_BITS
+                | hash >> (64 - PROVENANCE_HASH_BITS)
         } else {
             hash
         };
@@ -90,10 +96,10 @@ impl Record {
         state
     }
 
-    /// Reads from the id of a record's writer how many edits its result had seen. Returns `None` if the record is
-    /// about another result than this one.
+    /// Reads from the id of a provenance's writer how many edits its result had seen. Returns `None` if the provenance
+    /// is about another result than this one.
     pub(super) fn edits_seen(writer: ReplicaId, result: ReplicaId) -> Option<u64> {
-        let is_about_result = (payload_of(writer) >> RECORD_HASH_BITS) as u16 == payload_of(result) as u16;
+        let is_about_result = (payload_of(writer) >> PROVENANCE_HASH_BITS) as u16 == payload_of(result) as u16;
         is_about_result.then_some(payload_of(writer) >> HASH_BITS)
     }
 
@@ -101,7 +107,7 @@ impl Record {
     /// migrator computes a result again less readily as this number grows.
     pub(super) fn count_states(migration: Migration, seen: &DotSet) -> usize {
         let mut edits_seen: Vec<_> =
-            migration.writers(Part::Record, seen).iter().map(|it| payload_of(*it) >> HASH_BITS).collect();
+            migration.writers(Part::Provenance, seen).iter().map(|it| payload_of(*it) >> HASH_BITS).collect();
         edits_seen.order();
         edits_seen.dedup();
         edits_seen.len()
@@ -112,7 +118,7 @@ impl Record {
         self.fields.iter().zip(&self.sizes).find(|(key, _)| **key == field).map_or(0, |(_, size)| *size)
     }
 
-    /// Encodes the record in the format at the top of this file.
+    /// Encodes the provenance in the format at the top of this file.
     fn encode(&self) -> Vec<u8> {
         let no_ids = Ids::default();
         let mut to = Encoder::new(&no_ids);
@@ -125,7 +131,7 @@ impl Record {
         to.into_bytes()
     }
 
-    /// Decodes a record. Returns `None` if it is damaged, or has another format.
+    /// Decodes a provenance. Returns `None` if it is damaged, or has another format.
     fn decode(bytes: &[u8]) -> Option<Self> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes.strip_prefix(&[FORMAT])?, &no_ids);

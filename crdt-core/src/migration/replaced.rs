@@ -2,9 +2,9 @@
 //!
 //! An old field keeps its content for older clients. So it still has what users have since deleted in the new field.
 //!
-//! A record does not tell whether the application still shows the fields that its migration has read. So a migrator
-//! that knows the application's schema writes a *note* of the dropped fields, as the second dot of the record's writer.
-//! It is another element of the set in [`Migration::FIELD`], and older releases only pass it on.
+//! A provenance does not tell whether the application still shows the fields that its migration has read. So a migrator
+//! that knows the application's schema writes a *note* of the dropped fields, as the second dot of the provenance's
+//! writer. It is another element of the set in [`Migration::FIELD`], and older releases only pass it on.
 //!
 //! ```text
 //! note := 2 (format) · keys of the dropped fields, 8 bytes each
@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 use super::Migration;
 use super::fields::{field_of, fields_of};
-use super::provenance::{Record, bytes_of, element_of, numbers_of};
+use super::provenance::{Provenance, bytes_of, element_of, numbers_of};
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
@@ -72,12 +72,12 @@ fn replaced_dots<S: DotStore>(held: &Indexed<S>, shape: &Shape) -> DotSet {
     let live = held.live.to_dot_set();
     let shown = keys_in(shape, &[]);
     let mut replaced = Vec::new();
-    for (writer, record) in Record::all(held, &live) {
+    for (writer, provenance) in Provenance::all(held, &live) {
         replaced.append(&mut keys_of_note(&element_of(held, Dot::known(writer, 2)).unwrap_or_default()));
 
         // Also without a note, a reader of the new fields has no use for the old ones that its shape lacks.
-        if record.fields.iter().any(|field| shown.contains(field)) {
-            replaced.append(&mut fields_of(held, &record.history.live.intersection(&live)));
+        if provenance.fields.iter().any(|field| shown.contains(field)) {
+            replaced.append(&mut fields_of(held, &provenance.history.live.intersection(&live)));
         }
     }
     replaced.retain(|field| !shown.contains(field));

@@ -10,13 +10,13 @@
 //!
 //! The *watch* finds the conflicts of each merge. Its *shape* is the schema that it reports on. An edit *rests on* a
 //! result if it names an item or a character that this has made, and its `Bond` says whether it only refers to that, or
-//! keeps it in view. The *record* of a result has the number of dots that it wrote into each field.
+//! keeps it in view. The *provenance* of a result has the number of dots that it wrote into each field.
 
 use alloc::vec::Vec;
 
 use super::edits::edits_resting_on;
 use super::fields::{Field, field_of, in_field};
-use super::provenance::Record;
+use super::provenance::Provenance;
 use super::{Migration, Part, insert_dots_of, remover_of};
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
@@ -103,7 +103,7 @@ impl Migration {
         // Take out the other results with the edits in their items. That leaves the fields as the user saw them.
         let is_in_item = |at: &Located<S>| at.path.iter().any(|step| matches!(step, Step::Item { .. }));
         let live = before.live();
-        let records = Record::all(&state.held, &state.seen);
+        let provenances = Provenance::all(&state.held, &state.seen);
         let edits_in_rivals =
             edits_resting_on(&before, &live, &|at, writer, _| rivals.seen.last(writer) > 0 && is_in_item(at));
         rivals.seen.union_with(&edits_in_rivals);
@@ -119,13 +119,13 @@ impl Migration {
         });
         to_restore.union_with(&result_dots);
 
-        let record = records.iter().map(|(_, it)| it).find(|it| it.result == result && !it.sizes.is_empty());
+        let provenance = provenances.iter().map(|(_, it)| it).find(|it| it.result == result && !it.sizes.is_empty());
         for FilledField { field: Field { key, path }, sample } in fields {
             let within = |dots| in_field(&before.held, dots, key);
 
             // A deleted entry does not say where it was. Without recorded sizes, a deletion counts for every field.
-            let has_deletions = match record {
-                Some(record) => within(&result_dots).len() < record.size_of(key),
+            let has_deletions = match provenance {
+                Some(provenance) => within(&result_dots).len() < provenance.size_of(key),
                 None => before.live_within(&result_dots) != result_dots,
             };
             if has_deletions || !within(&displaced).is_empty() {

@@ -1,8 +1,8 @@
 //! Decides which result of a migration stays, and whether a new one is needed.
 //!
 //! A *result* is the data that one run of a migration has written. Its *history* is the old data that it was computed
-//! from, as its *records* describe it: all dots that it had seen, and those that were live in the old fields. A result
-//! is *outdated* if another one has seen all of its history, and more. The result that stays is the *winner*.
+//! from, as its *provenances* describe it: all dots that it had seen, and those that were live in the old fields. A
+//! result is *outdated* if another one has seen all of its history, and more. The result that stays is the *winner*.
 //!
 //! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen.
 //! The one that hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it
@@ -12,13 +12,13 @@
 //! more edit of the old field. Keeping the team's result hides 1 edit, and keeping the laptop's hides 40. So the team's
 //! stays, and the one edit is reported as *missed* until the application *dismisses* it.
 //!
-//! Replicas that know different records, and releases that keep the longest result, can decide differently. So all
+//! Replicas that know different provenances, and releases that keep the longest result, can decide differently. So all
 //! results may be removed, or all but an outdated one. Then the migration runs again, on data that has all that any of
 //! them had seen.
 
 use alloc::vec::Vec;
 
-use super::provenance::Record;
+use super::provenance::Provenance;
 use super::{Migration, Part, insert_dots_of, is_removed};
 use crate::ReplicaId;
 use crate::clock::dot_set::DotSet;
@@ -39,32 +39,32 @@ pub(super) struct Candidate {
     pub(super) writer: ReplicaId,
     /// Whether it has written something, and was not removed.
     pub(super) is_live: bool,
-    /// Whether the state has a record of it.
+    /// Whether the state has a provenance of it.
     pub(super) is_recorded: bool,
-    /// The join of its records. Without one, it is taken to have seen the present data, and to be the earliest.
+    /// The join of its provenances. Without one, it is taken to have seen the present data, and to be the earliest.
     pub(super) history: Summary,
-    /// The join of its records and dismissals. It decides what is missed, and never which result stays.
+    /// The join of its provenances and dismissals. It decides what is missed, and never which result stays.
     pub(super) handled: Summary,
     /// Whether somebody has dismissed edits that it missed.
     pub(super) has_dismissal: bool,
     /// The number of edits that users have made in it. It is 0 unless it is live and has rivals.
     user_edits: u64,
-    /// The earliest time in its records.
+    /// The earliest time in its provenances.
     time_ms: u64,
-    /// The number of edits that its replica had seen anywhere in the state. This is read from the ids of its records,
-    /// so it is known even where their entries are not.
+    /// The number of edits that its replica had seen anywhere in the state. This is read from the ids of its
+    /// provenances, so it is known even where their entries are not.
     edits_seen: u64,
 }
 
 impl Results {
-    /// Gathers the results of a migration from a state's seen dots and records.
+    /// Gathers the results of a migration from a state's seen dots and provenances.
     ///
     /// `old_dots` returns the dots that are live in the old fields now, and `count_edits` counts the edits of users in
     /// a result. Both walk the state, so they are called only where their answer is needed.
     pub(super) fn new(
         migration: Migration,
         seen: &DotSet,
-        records: &[(ReplicaId, Record)],
+        provenances: &[(ReplicaId, Provenance)],
         old_dots: &dyn Fn() -> DotSet,
         count_edits: &dyn Fn(&Candidate) -> u64,
     ) -> Self {
@@ -75,36 +75,38 @@ impl Results {
             }
         }
 
-        // An empty result has a record, but no dots.
+        // An empty result has a provenance, but no dots.
         let mut writers = migration.writers(Part::Result, seen);
-        for (_, Record { result, .. }) in records {
+        for (_, Provenance { result, .. }) in provenances {
             if Migration::of_writer(*result) == Some((migration, Part::Result)) && !writers.contains(result) {
                 writers.push(*result);
             }
         }
 
-        // Each record and each dismissal has a writer id of its own, which tells the two apart.
-        let record_writers = migration.writers(Part::Record, seen);
+        // Each provenance and each dismissal has a writer id of its own, which tells the two apart.
+        let provenance_writers = migration.writers(Part::Provenance, seen);
         let has_rivals = writers.len() > 1;
         let candidate = |writer| {
-            // A result has several records if replicas have computed the same content from different histories.
+            // A result has several provenances if replicas have computed the same content from different histories.
             let mut history = Summary::default();
             let mut time_ms = None;
             let mut handled = Summary::default();
-            for (record_writer, record) in records.iter().filter(|(_, record)| record.result == writer) {
-                let is_dismissal = !record_writers.contains(record_writer);
+            for (provenance_writer, provenance) in
+                provenances.iter().filter(|(_, provenance)| provenance.result == writer)
+            {
+                let is_dismissal = !provenance_writers.contains(provenance_writer);
                 if is_dismissal {
-                    join(&mut handled, &record.history);
+                    join(&mut handled, &provenance.history);
                 } else {
-                    join(&mut history, &record.history);
-                    time_ms = Some(record.time_ms.min(time_ms.unwrap_or(u64::MAX)));
+                    join(&mut history, &provenance.history);
+                    time_ms = Some(provenance.time_ms.min(time_ms.unwrap_or(u64::MAX)));
                 }
             }
             let has_dismissal = !handled.seen.is_empty();
             join(&mut handled, &history);
 
             // `last` is a writer's highest counter in a set of dots, or 0 if it has none there. A result without a
-            // record is taken to have seen the present data, and so the most edits.
+            // provenance is taken to have seen the present data, and so the most edits.
             let is_recorded = time_ms.is_some();
             let mut result = Candidate {
                 writer,
@@ -115,9 +117,9 @@ impl Results {
                 has_dismissal,
                 user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
-                edits_seen: record_writers
+                edits_seen: provenance_writers
                     .iter()
-                    .filter_map(|it| Record::edits_seen(*it, writer))
+                    .filter_map(|it| Provenance::edits_seen(*it, writer))
                     .max()
                     .unwrap_or(u64::MAX),
             };
@@ -129,9 +131,9 @@ impl Results {
         };
 
         let mut dismissed = DotSet::new();
-        for (writer, record) in records {
+        for (writer, provenance) in provenances {
             if Migration::of_writer(*writer) == Some((migration, Part::Dismissal)) {
-                dismissed.union_with(&record.history.seen);
+                dismissed.union_with(&provenance.history.seen);
             }
         }
         Self { candidates: writers.into_iter().map(candidate).collect(), removed, dismissed }
@@ -230,8 +232,8 @@ impl Results {
 
     /// Returns whether the result `one` has seen all old edits that `other` has seen, and more.
     fn outdates(&self, one: &Candidate, other: &Candidate) -> bool {
-        // A result without a record is only assumed to have seen the present data. So one that is known to have seen
-        // it is better, unless that data is erased.
+        // A result without a provenance is only assumed to have seen the present data. So one that is known to have
+        // seen it is better, unless that data is erased.
         let is_surer = one.is_recorded && !other.is_recorded && !other.history.live.is_empty();
         self.covers(&one.history, &other.history) && (is_surer || !self.covers(&other.history, &one.history))
     }
