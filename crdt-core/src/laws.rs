@@ -1,10 +1,10 @@
 //! Tests that a data type is a correct CRDT, your own types included (feature `laws`).
 //!
 //! It is not enough to test that merging is commutative, associative and idempotent: of five faults planted on purpose,
-//! three kept all of these laws. So a type is run through random *histories*. In a history, a few replicas edit and
-//! exchange deltas, alone and in groups. Deltas get lost, repeated and reordered. Replicas also merge old states of
-//! each other, restart from their encoded bytes, and are restored from copies. Most histories are short and have four
-//! values, so that edits meet. Others have [many values](op::Few::numbered), or [many steps](Plan::steps).
+//! three kept all of these laws. So a type is run through random [histories](History). In a history, a few replicas
+//! edit and exchange deltas, alone and in groups. Deltas get lost, repeated and reordered. Replicas also merge old
+//! states of each other, restart from their encoded bytes, and are restored from copies. Most histories are short and
+//! have four values, so that edits meet. Others have [many values](op::Few::numbered), or [many steps](Plan::steps).
 //!
 //! After every step the [laws](Law) are checked. The most important one compares each replica's value with a
 //! [specification](spec): a simple function of the edits that the replica knows, without dots or merges.

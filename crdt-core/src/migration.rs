@@ -11,15 +11,9 @@
 //! has read the later name "Plan B", the title has both texts after the sync. The next run of the migration removes
 //! that of the phone, as it has seen less.
 //!
-//! # Terms
-//!
-//! - A *result* is the data that one run has written into the new fields. It is identified by its writer's id.
-//! - A *provenance* says which edits of the old fields a result had seen. The others are *missed*.
-//! - A *dismissal* says that the application has dealt with some missed edits.
-//! - A *draft* is a result in a saved version that is about to be restored. The restore copies it, and it never shows.
-//! - A *restore marker* is a dot without an entry. It says from which result or draft a restore has copied.
-//! - A *sweep* removes the entries of users that would keep parts of a removed result in view.
-//! - A *remover* is the dot that the removal of a writer's entries takes. Whoever has seen it knows of that removal.
+//! A run also writes a [`Provenance`](provenance::Provenance), which says which edits of the old fields its result had
+//! seen. The other edits are *missed*. [`Part`] lists all that a migration writes. The removal of a writer's entries
+//! takes a dot, too, its *remover*. Whoever has seen that dot knows of the removal.
 //!
 //! # Ids of writers
 //!
@@ -101,11 +95,17 @@ pub struct Migration {
 /// The kind of thing that a writer of a migration has written. Its number is stored in the writer's id.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
+    /// The data that one run has written into the new fields. It is identified by its writer's id.
     Result,
+    /// What a result had seen of the old fields.
     Provenance,
+    /// A result in a saved version that is about to be restored. The restore copies it, and it never shows.
     Draft,
+    /// Says that the application has dealt with some missed edits.
     Dismissal,
+    /// A marker: a dot without an entry, which says from which result or draft a restore has copied.
     Restore,
+    /// Removes the entries of users that would keep parts of a removed result in view.
     Sweep,
 }
 

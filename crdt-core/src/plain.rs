@@ -43,8 +43,9 @@
 //! ```
 
 // An assignment first *plans*: a `Planner` compares the data with a `View` of what is stored, and collects the edits in
-// a `Patch`. Only then is the patch applied, so refused data changes nothing. A *loss* is an edit since the base that
-// the patch takes away. *Red* data may be edited only in a *commit*, an edit that all replicas apply in one order.
+// a `Patch`. Only then is the patch applied, so refused data changes nothing. The *base* is the data that the caller
+// started from. A *save* is an assignment from a form, which was filled from the base. It also reports each `Loss`: an
+// edit since the base that the patch takes away.
 
 #[cfg(feature = "serde")]
 mod base;

@@ -1,5 +1,5 @@
-//! Tracks which edits of this device a permanent replica has confirmed. Such a replica, a server for example, is
-//! *active*: unlike a tab, it counts for stability.
+//! Tracks which edits of this device a permanent replica has confirmed. Such a replica, a server for example, counts
+//! for stability, unlike a tab.
 //!
 //! A writer is local if it is an id of this document, of another one on the same store, or of a linked tab. Its
 //! confirmed counter only grows, so what stores and tabs say is joined by the highest.

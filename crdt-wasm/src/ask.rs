@@ -1,11 +1,6 @@
 //! Serves the consistency guarantees of a client: session tokens, read levels, and acknowledgements of its edits.
 //!
 //! A question that needs other replicas starts a [`Call`], whose [`Outcome`] comes later as an event.
-//!
-//! A *token* records what one client has read and written, so that any replica can give it the session guarantees. A
-//! *commit* is an edit that the voters have put into one total order.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use core::time::Duration;
 

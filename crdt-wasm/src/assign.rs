@@ -1,12 +1,10 @@
 //! Makes the edits that crdt-core has planned for some plain data.
 //!
-//! A *patch* is the list of writes that turn the document into that data, and a *shape* is the schema of a place. A
-//! path step is *new* if it names an item that the same patch creates, and whose real id is not known yet. *Rows* are
-//! the encoded content of new items, which is written in bulk. A *dropped* value is data for an item that was removed
-//! meanwhile, so it is only reported.
+//! A path step is *new* if it names an item that the same patch creates, and whose real id is not known yet. Data for
+//! an item that was removed meanwhile is dropped, and only reported.
 //!
 //! JavaScript only says when: it writes rich texts itself, and chooses the undo history that records an edit. So a
-//! *plan* cuts a patch into *runs* of writes, at each rich text and where another history may take over. Mostly there
+//! [`Plan`] cuts a patch into runs of writes, at each rich text and where another history may take over. Mostly there
 //! is one run, which the call that plans it also writes.
 
 use crdt_sync::crdt_core::changes::{Path, Step};

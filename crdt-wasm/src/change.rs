@@ -3,7 +3,7 @@
 //! A change has a path, and what a reader observed there before and after. Its *class* says what sort of thing that is.
 //! The path alone does not tell, as two fields of different kinds may have one name.
 //!
-//! A *handle* is the number by which JavaScript names a place. A path is sent as a handle and the steps below it.
+//! A path is sent as a [handle](crate::handle) and the steps below it.
 
 use crdt_sync::crdt_core::changes::{Change, Observed, Path, Step};
 use crdt_sync::crdt_core::codec::Kind;

@@ -1,11 +1,6 @@
 //! Encodes and decodes shapes, plain data and planned edits. "Plain data" in `SEAM.md` has their layouts.
 //!
-//! - A *shape* is the schema of a place. It is *red* if only commits may change that place.
-//! - *Plain data* is the content of a document as ordinary lists, maps and scalars.
-//! - A *packed* array is an array of JSON whose numbers lie in one register. The ids of its items follow from their
-//!   indexes.
-//! - A *plan* has the edits that lead to some new data. Its *base* is the data that the caller started from. JavaScript
-//!   numbers the rich texts in both, and writes them itself.
+//! JavaScript numbers the rich texts in the data of a plan and in its base, and writes them itself.
 
 use crdt_sync::crdt_core::Value;
 use crdt_sync::crdt_core::changes::{Path, Step};

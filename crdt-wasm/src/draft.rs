@@ -1,9 +1,7 @@
 //! Makes commits: edits that take effect only once a majority of the voters has accepted them.
 //!
-//! The application's function makes its edits in a *draft*, which borrows the replica's state so that reads show them.
+//! The application's function makes its edits in a draft that borrows the replica's state, so that reads show them.
 //! When the function ends, the edits are taken back and proposed to the voters.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::crdt_core::internal::{Draft, Report, Reporting};
 use crdt_sync::crdt_core::{Delta, Document, ReplicaId};

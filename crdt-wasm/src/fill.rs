@@ -1,10 +1,7 @@
 //! Writes new items, nodes and keys from their [`Rows`], and describes that in place of a report.
 //!
-//! Such an edit is a *fill*. Rows are the encoded content of new items, nodes or keys, one row for each, which
-//! crdt-core writes in bulk. A report is *outlined* if it names a new item or value and leaves out its content.
-//!
-//! JavaScript makes its changes from the rows when a listener reads them. Only if somebody needs the report after all, the rows are
-//! written once more, into an empty document.
+//! Such an edit is a *fill*. JavaScript makes its changes from the rows when a listener reads them. Only if somebody
+//! needs the report after all, the rows are written once more, into an empty document.
 //!
 //! ```text
 //! fill        := handle u32 · path · has places u8 · has JSON u8 · description bytes      the path leads on from the handle

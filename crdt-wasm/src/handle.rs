@@ -1,8 +1,7 @@
 //! Handles: the numbers by which JavaScript names the places of a document.
 //!
 //! A handle has a parent, a name in that parent, and a kind. An *open* handle lasts as long as the document. A
-//! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it. A list or map is
-//! *whole* if each of its items is removed as a whole, with all edits inside.
+//! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it.
 
 use crdt_sync::crdt_core::Value;
 use crdt_sync::crdt_core::changes::{Path, Step};

@@ -1,7 +1,7 @@
 //! The exported functions for data that no reader sees: conflicts, erasure and copies.
 //!
-//! A *conflict* is an edit that has lost against a concurrent one, so that its data is hidden. It comes with an encoded
-//! *edit*, which can write that data again. The *watch* reports new conflicts as events.
+//! Each conflict comes with an encoded edit, which can write its hidden data again. New conflicts are reported as
+//! events.
 
 use crdt_sync::crdt_core::clocks::Dot;
 use crdt_sync::crdt_core::conflicts::{Conflict, ConflictWatch};

@@ -1,9 +1,4 @@
 //! Opens undo histories, records edits in them, and undoes or redoes their steps.
-//!
-//! A *step* is a group of edits that one undo takes back. A *batch* is a group of edits that becomes one record.
-//! `Doc::before` is set while one is open.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use crdt_sync::crdt_core::Document;
 use crdt_sync::crdt_core::internal::{Joins, Overwrite, RecordedOverwrite, Recording, Rewrite};

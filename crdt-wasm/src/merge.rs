@@ -12,8 +12,6 @@
 //!
 //! The label of a copy is empty, and that of a document's state is its scope. That of a delta is the scope, and the dots
 //! that its receiver must have seen.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use std::borrow::Cow;
 

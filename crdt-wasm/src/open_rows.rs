@@ -1,5 +1,4 @@
-//! Takes the rows that JavaScript has gathered while a program filled new items field by field. *Rows* are the encoded
-//! content of new items, which is written in one edit.
+//! Takes the rows that JavaScript has gathered while a program filled new items field by field.
 //!
 //! The first item is made as usual. Its content, and the items that follow it in a list, come in one call before any
 //! other. JavaScript has told the program their ids by then, so it gathers only what nothing can refuse.

@@ -1,12 +1,11 @@
 //! The short path for an *overwrite*: a write to a register that has a value.
 //!
-//! A *way* is the encoded path from a handle to a register. A *batch* is a group of edits with one report of changes,
-//! and a [`Turn`] is the position of an edit in that report. JavaScript notes its overwrites itself, so a *summary* can
-//! stand in for their changes there.
+//! JavaScript notes its overwrites itself, so a summary can stand in for their changes in the report of a
+//! [batch](crate::batch).
 //!
-//! An overwrite waits until another call looks at the document. Then all that have waited are *made*: applied as one
-//! edit. It waits only if it is too small and too shallow to be refused later. It leaves a short description, of which
-//! the undo entry and the report are made.
+//! An overwrite waits until another call looks at the document. Then all that have waited are applied as one edit. It
+//! waits only if it is too small and too shallow to be refused later. It leaves a short description, of which the undo
+//! entry and the report are made.
 //!
 //! ```text
 //! summary := ids bytes · values bytes · u32 n · n × run      of the overwrites that have changed something, in order
@@ -14,8 +13,6 @@
 //! values  := the old and the new value of each other register
 //! run     := position u32 · turn u32 · count u32      so many of these registers were written before that change of the report
 //! ```
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
 
 use core::ops::Range;
 use std::assert_matches;

@@ -1,10 +1,8 @@
 //! The functions of the seam for plain data. crdt-core decides all; these only translate.
 //!
-//! Plain data is the content of a document as ordinary lists, maps and scalars. To *plan* is to compare new plain data
-//! with the document and find the edits that lead to it. A *row* is the encoded content of one new item, node or key.
+//! crdt-core's planner compares new plain data with the document, and finds the edits that lead to it.
 //!
-//! A *patch* has the planned edits. A *loss* is somebody's edit since the caller's base data, which the patch takes
-//! away. During a commit (`Doc::trial`), the planner may also write the fields that only commits change.
+//! During a commit (`Doc::trial`), the planner may also write the fields that only commits change.
 
 use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::codec::Kind;

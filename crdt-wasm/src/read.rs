@@ -1,6 +1,4 @@
 //! Finds the data at a place of a document, and encodes it for JavaScript.
-//!
-//! A *way* is the chain of handles that leads to the place, each with a name and a kind.
 
 use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::types::record::{DocumentList, DocumentMap};

@@ -1,7 +1,6 @@
 //! The exported functions that edit and read rich text. Positions count UTF-16 code units.
 //!
-//! A rich text consists of *flows*, which are texts with marks, blocks and embeds, and of tables. The rows and columns
-//! of a table are its *tracks*.
+//! A rich text consists of flows of text, with marks, blocks and embeds, and of tables.
 
 use core::ops::Range;
 

@@ -1,8 +1,7 @@
 //! Encodes and loads the rows of a browser's store. Several tabs append rows, and they mean the same in any order.
 //!
-//! A *run* is one opening of a document, and a *ticket* numbers its writes to the store. To *fold* is to compact many
-//! rows into few. The *frontier* is the set of the newest dots, and a dot is *covered* if it is a cause of another one.
-//! *Staged* entries are those of a download that is not complete. A *checkpoint* marks where unsent edits begin.
+//! A *run* is one opening of a document, and a *ticket* numbers its writes to the store. To fold the store is to
+//! compact many rows into few. A dot is *covered* if it is a cause of another one, and so not in the frontier.
 //!
 //! ```text
 //! 'r' · id · first u64 · last u64 (big-endian)  →  the canonical bytes of that record

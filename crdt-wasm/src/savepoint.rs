@@ -1,7 +1,7 @@
 //! Takes back the latest edits of a batch, as when the function of `doc.edit` throws.
 //!
-//! While a *savepoint* is open, edits change the state and the report of the batch. Records, the store and undo
-//! histories get them only when the outermost one ends. So a rollback need not take anything out of those.
+//! While a savepoint is open, edits change the state and the report of the batch. Records, the store and undo histories
+//! get them only when the outermost one ends. So a rollback need not take anything out of those.
 
 use crdt_sync::crdt_core::internal::Report;
 use crdt_sync::crdt_core::{Document, HybridClock};

@@ -1,11 +1,9 @@
 //! What a store knows of edits that were not sent: where they begin, and whether they have left since.
 //!
-//! A *checkpoint* marks the first dot of some unsent edits. If a peer turns out to have other edits under those dots,
-//! the replica can move its own to a fresh id, but only while they have not *left*: reached anybody else.
+//! A checkpoint marks the first dot of some unsent edits. If a peer turns out to have other edits under those dots, the
+//! replica can move its own to a fresh id, but only while they have not *left*: reached anybody else.
 //!
 //! Whoever takes another tab's unsent edits from the store marks them as left, before it sends anything.
-//!
-//! A *clash* is such a pair of different edits under one dot. An edit is *confirmed* once a permanent replica has it.
 
 use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 use crdt_sync::crdt_core::{Delta, Document, ReplicaId};

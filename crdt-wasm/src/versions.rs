@@ -1,9 +1,6 @@
 //! The exported functions for versions and authors.
 //!
-//! A *version* is a saved state of the document, and an *archive* holds all versions. An archive comes and goes as
-//! bytes: its only copy is that in the store.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
+//! An archive of versions comes and goes as bytes: its only copy is that in the store.
 
 use crdt_sync::crdt_core::archive::{Archive, Authors, Retention};
 use crdt_sync::crdt_core::changes::Change;

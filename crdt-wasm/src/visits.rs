@@ -1,7 +1,6 @@
 //! Finds a frontier in bytes that hold none.
 //!
-//! A *frontier* is a set of dots whose causes include all other dots. A *visit* is one opening of a document under a
-//! new id.
+//! A *visit* is one opening of a document under a new id.
 //!
 //! A state does not say which edit came after which. So the first edit of its reader would have to name every writer as a cause.
 //! But a visit that starts from bytes takes a new id, and that id can say what the visit had before its first edit:

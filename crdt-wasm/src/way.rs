@@ -1,8 +1,6 @@
 //! Decodes and follows *ways*. A way is the path from a lasting handle to a place, encoded so that one call can carry
 //! it and needs no handle for each step.
 //!
-//! A *handle* is the number by which JavaScript names a place. A *lasting* one is valid as long as the document.
-//!
 //! ```text
 //! way := (step type u8 · kind u32 · key bytes)*      kind and key as `pass` takes them
 //! ```

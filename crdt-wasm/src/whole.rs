@@ -1,5 +1,4 @@
-//! Edits and reads maps of *whole* items, where these differ from ordinary ones. A whole item is removed as a
-//! unit, with all edits inside it.
+//! Edits and reads maps of whole items, where these differ from ordinary ones.
 
 use crdt_sync::crdt_core::types::record::DocumentMap;
 use crdt_sync::crdt_core::{Edit, Value};

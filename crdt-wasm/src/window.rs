@@ -3,10 +3,7 @@
 //! The rule is that of `Config::window`. That option would refuse a write in the middle of a batch, because each write is
 //! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
 //!
-//! A *batch* is a group of writes that becomes one record. `Doc::before` is set while one is open. The *window* is full
-//! when `writes_max` own writes are unconfirmed.
-//!
-//! `Doc::settle` follows each change of the replica, and queues the resulting writes to the store for JavaScript.
+//! The window is full when `writes_max` own writes are unconfirmed.
 
 use crdt_sync::Ack;
 use crdt_sync::crdt_core::clocks::DotSet;

@@ -1,5 +1,4 @@
-//! A map from replica ids to *rows*. A row is what its owner keeps for one replica, such as the counters in a set of
-//! dots.
+//! A map from replica ids to rows, such as the counters that a set of dots has for each replica.
 //!
 //! `crdt_small` marks the WebAssembly build for web pages, which prefers small code.
 

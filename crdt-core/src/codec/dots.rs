@@ -1,9 +1,8 @@
-//! Encodes dots: as sets, and as a column beside the values of stores. A *store* is one container, such as a register
-//! or a set, and each of its entries has a dot.
+//! Encodes dots: as sets, and as a column beside the values of stores.
 //!
 //! A column consists of *segments*, which are runs of consecutive dots of one replica within one store. A segment
-//! usually takes one byte: the bit `LAST`, three bits for the *gap*, and four for its length minus 1. The gap is the
-//! number of counters skipped since the previous segment, or since the `origin` at which the column starts.
+//! usually takes one byte: the bit `LAST`, three bits for the gap since the previous segment, and four for its length
+//! minus 1. The first gap counts from the `origin` at which the column starts.
 
 use alloc::vec::Vec;
 

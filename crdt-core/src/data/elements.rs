@@ -1,8 +1,7 @@
 //! The Rust type that a shape demands of values and keys.
 //!
 //! One value can have several *spellings*: a web page writes `12` where a Rust field of floats writes `12.0`. Plain
-//! data is converted to the spelling of the Rust type before it is compared or written. A value that the type cannot
-//! hold does not *fit*.
+//! data is converted to the spelling of the Rust type before it is compared or written.
 
 use core::any::TypeId;
 

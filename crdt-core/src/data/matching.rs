@@ -1,8 +1,8 @@
 //! Guesses which item of a new list is which item of the old one, when a caller assigns a whole list as plain data.
 //!
-//! A *paired* item is edited or moved. Any other is removed or inserted. A wrong guess never changes what the caller
-//! reads afterwards. But concurrent edits, and fields that the caller does not know, are lost or end up in another
-//! item.
+//! An old item that is paired with a new one is edited or moved. Any other is removed or inserted. A wrong guess never
+//! changes what the caller reads afterwards. But concurrent edits, and fields that the caller does not know, are lost
+//! or end up in another item.
 //!
 //! The passes go from the surest evidence to the weakest, and each looks only at the items that are still unpaired:
 //!
@@ -11,7 +11,7 @@
 //! 3. [`Matching::by_position`]: the same position between two items that stay, unless the rows have nothing in common.
 //!
 //! Throughout, `was` is an index in the old list, and `is` one in the new list. An array of two has the [`OLD`] side
-//! first. A *print* is a fingerprint, that is, a hash of some data. A [`Token`] is a hash with the index of its item.
+//! first. `print` is short for a fingerprint of some data.
 
 use alloc::vec;
 use alloc::vec::Vec;

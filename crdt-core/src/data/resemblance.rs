@@ -1,8 +1,8 @@
 //! Finds the items of a list whose strings were edited, by the trigrams of their words, as PostgreSQL's `pg_trgm` does.
 //!
-//! A *trigram* is three bytes that follow each other in a word. "Buy milk" and "Buy more milk" share all trigrams of
-//! the shorter one, so an item with the second title is probably the one that had the first. An index from each trigram
-//! to its *owners*, the old items that have it, makes this take about linear time.
+//! "Buy milk" and "Buy more milk" share all trigrams of the shorter one, so an item with the second title is probably
+//! the one that had the first. Trigrams are taken from the bytes of each word. An index from each trigram to its
+//! `owners` among the old items makes this take about linear time.
 //!
 //! `was` is an index in the old list, and `is` one in the new list.
 

@@ -1,8 +1,8 @@
 //! Finds the removed entries that need no copy of their own when an undo or a restore brings them back.
 //!
-//! An entry comes back as a *copy* under a new dot. If two writers remove an entry at once and both undo that, it has
-//! two copies. If each of those came back by itself the next time, their number would double with each such round. So
-//! equal entries of one writer at one place are *duplicates*, and share one copy.
+//! If two writers remove an entry at once and both undo that, it has two copies. If each of those came back by itself
+//! the next time, their number would double with each such round. So equal entries of one writer at one place are
+//! *duplicates*, and share one copy.
 
 use alloc::vec::Vec;
 

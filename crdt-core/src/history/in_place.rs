@@ -4,8 +4,7 @@
 //! `old` and the `new` dot, and has the writes `before` and `after`. That is enough to give the history what recording
 //! the edit would have.
 //!
-//! A *record* notes what one edit wrote and removed, and a *step* is the undo entries that are undone together. The
-//! history keeps the entries that they name in two stores, `written` and `removed`.
+//! The history keeps the entries that its undo entries name in two stores, `written` and `removed`.
 
 use alloc::vec::Vec;
 

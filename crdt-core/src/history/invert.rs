@@ -10,15 +10,10 @@
 //! if Bob has written "Milk" since:      "Tea" is outdated, and "Milk" stays
 //! ```
 //!
-//! The *rivals* of an entry are the live dots at its place, where writes replace each other. *Tags* stand for the JSON
-//! containers around it. To *retire* a dot is to remove its entry.
+//! An [`UndoEntry`] detects such a write by a [`Guard`], and such a removal by a [`Nesting`].
 //!
-//! The *record* of an edit has two kinds of condition for removed entries. A *guard* has the rivals and tags that the
-//! edit left at their place, and a *nesting* the number of items that it left around them. *Rows* are the compact form
-//! in which an undo entry keeps many new items, without their entries.
-//!
-//! A *whole* item is removed together with all concurrent writes in it. These are *hidden* then, and any replica that
-//! has seen the removal may *sweep* them away. `whole(self.root)` is unrelated: it returns all entries of the state.
+//! The removal of a whole item hides all concurrent writes in it, and any replica that has seen the removal may sweep
+//! them away. `whole(self.root)` is unrelated: it returns all entries of the state.
 
 use alloc::vec::Vec;
 

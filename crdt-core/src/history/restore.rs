@@ -1,7 +1,7 @@
 //! Makes a state look like one of its saved versions.
 //!
-//! A restore is an ordinary edit. It compares the entries of the two *sides*, the version and the present state. It
-//! writes copies of the entries that only the version has, and removes those that only the present has.
+//! A restore is an ordinary edit. It compares the entries of two sides, the version and the present state. It writes
+//! copies of the entries that only the version has, and removes those that only the present has.
 //!
 //! ```text
 //! version:  title "Tea",    cards [a, b]
@@ -12,9 +12,6 @@
 //!
 //! It writes as little as it can, so that concurrent edits stay. It leaves alone a place that reads the same on both
 //! sides, and an entry of which the other side has a copy under another dot.
-//!
-//! An entry is *hidden* if no reader sees it, as when an item around it is gone. A *plain* item is one of an ordinary
-//! list, which stays in view while any entry in it is live. The *shape* is the schema whose data is restored.
 
 use alloc::vec::Vec;
 

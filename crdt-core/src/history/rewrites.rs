@@ -1,4 +1,4 @@
-//! Recognises a *rewrite*: an edit that only writes what a reader sees already, such as a register's present value.
+//! Recognises a [`Rewrite`]: an edit that only writes what a reader sees already, such as a register's present value.
 //!
 //! The write has to happen, as it wins against concurrent ones. But to undo it would change nothing, so it begins no
 //! step, and the steps to redo stay. Its new dots count as copies of those that it has replaced, so that the other steps

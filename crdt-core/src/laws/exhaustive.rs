@@ -3,8 +3,8 @@
 //! Random histories are long but leave gaps. This search leaves no gap among the short ones. If two orders of steps
 //! lead to the same edits, each knowing the same others, only one of them is followed.
 
-// A *world* is the replicas with their states, and with the edits, or *events*, that each knows. A *letter* is one
-// operation of the type's alphabet. The *trail* of a history is all states that its replicas have been in.
+// A *letter* is one operation of the type's alphabet. The *trail* of a history is all states that its replicas have
+// been in.
 
 use super::erased::{Opaque, State};
 use super::execution::EventSet;

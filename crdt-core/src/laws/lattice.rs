@@ -1,8 +1,7 @@
 //! Checks the laws that make merging a join, on one, two and three states.
 //!
-//! `a ⊔ b` is the merge of two states, and `a` is *below* `b` if merging it into `b` changes nothing. `since` and
-//! `difference` compute the delta that another state lacks, from its seen dots and from its exact summary. `law.rs`
-//! states each `Law`.
+//! `a ⊔ b` is the merge of two states, and `is_below` is the order that it induces. `since` and `difference` compute
+//! the delta that another state lacks, from its seen dots and from its exact summary. `law.rs` states each `Law`.
 
 use super::erased::State;
 use super::law::{Broken, Law};

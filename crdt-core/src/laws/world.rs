@@ -5,10 +5,8 @@
 //! and whatever is missing (L9). And if the causes of all of these edits are in the set, the value is what the
 //! specification says (L11).
 
-// An *event* is one edit, and its *causes* are the events that its writer knew. A set of events is *closed* if it has
-// the causes of each, and *grounded* if each of its edits was also made from a closed set. A specification applies only
-// to a grounded set. `bottom` is the empty state, and the `tally` counts the situations that a run has met, to show
-// that it tested them. `law.rs` states the numbered laws.
+// A specification applies only to a set of events that `is_grounded`. `bottom` is the empty state, and
+// the `tally` counts the situations that a run has met, to show that it tested them. `law.rs` states the numbered laws.
 
 use super::erased::{Author, Opaque, State};
 use super::execution::events::Execution;

@@ -1,15 +1,11 @@
 //! Finds the edits that users have made in the result of a migration, and the entries that must go with a removed one.
 //!
-//! A *result* is the data that one run of a migration has written, under a writer id of its own. Of rival results one
-//! stays, and the *losers* are removed. A *draft* is a result in a saved version that is being restored. A *remover* is
-//! the dot that the removal of a writer takes. The *payload* is the lower half of a writer's id.
-//!
 //! An entry *rests on* a writer if it names an item, a node or a character that this writer has made. Its [`Bond`] says
 //! whether it only refers to that, or keeps it in view.
 //!
 //! Removing the entries of a result is not enough. A copy that an undo or a restore has written keeps its item beside
-//! that of the remaining result, and an edit keeps a part of a list item of `90405b14`. These *leftovers* are *swept*:
-//! they are removed, too.
+//! that of the remaining result, and an edit keeps a part of a list item of `90405b14`. These *leftovers* are swept,
+//! too.
 //!
 //! For example, a result has the item `{ sku: "bolt", stock: 10 }`, and a user sets its stock to 6. Then another result
 //! replaces it. Without a sweep, the list would show `{ stock: 6 }` beside the bolts of the other result.
@@ -20,8 +16,8 @@
 //! - by a replica that had them before the removal arrived, and
 //! - once for each restore that has not seen the removal.
 //!
-//! For the last case, a restore leaves a *marker*: a dot whose writer's id has the [tags](tag) of the result that was
-//! live, and of the result or draft that it has copied from. The sweep removes the marker, and so *settles* it.
+//! For the last case, a restore leaves a marker, whose writer's id has the [tags](tag) of the result that was live, and
+//! of the result or draft that it has copied from. The sweep settles the marker by removing it.
 
 use alloc::vec::Vec;
 

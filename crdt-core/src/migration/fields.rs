@@ -1,13 +1,10 @@
 //! Tells the old fields of a migration from the new ones, and finds the fields that a saved version lacks.
 //!
-//! A migration fills new fields from old ones. A *result* is the data that one run has written, and its *provenance*
-//! lists the fields that it has filled.
-//!
-//! A *field* is identified by its names in the structs around it, and by its kind. So the register `title` and the text
+//! A field is identified by its names in the structs around it, and by its kind. So the register `title` and the text
 //! `title` are two fields, and a migration can fill one from the other. A field ends at the first store that is no
 //! struct: an entry at `board.cards[3].text` lies in the field `board.cards`.
 //!
-//! The *old* fields are those of the [`Shape`] that the caller names. Without one, they are all that the migration's
+//! The old fields are those of the [`Shape`] that the caller names. Without one, they are all that the migration's
 //! results have not filled. The library's own fields are never old.
 
 use alloc::string::String;

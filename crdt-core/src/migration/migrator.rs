@@ -1,13 +1,8 @@
 //! Runs a migration on one replica, and finds the edits of the old fields that its result has missed.
 //!
-//! A *result* is the data that one run has written into the new fields, and its *provenance* says which old edits it
-//! had seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users
-//! that would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the
-//! writers.
+//! The [parent module](super) has the rule, and the ids of the writers.
 //!
-//! The *history* of a result is the dots that it had seen, with those of them that were live in the old fields. An old
-//! edit outside it is *missed*, until the application *dismisses* it. `handled` is the history with the dismissed
-//! edits. A *reader* is a replica that may only read at its server.
+//! A *reader* is a replica that may only read at its server.
 //!
 //! A migrator never changes a state. It returns another state to merge, whose seen dots without entries are removals.
 //! A run has three steps, which bindings call one by one:

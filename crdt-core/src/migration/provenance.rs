@@ -1,8 +1,5 @@
 //! Reads and writes the provenances that say which edits of the old fields the result of a migration has seen.
 //!
-//! A *result* is the data that one run of a migration has written, under a writer id of its own. The *payload* is the
-//! lower half of such an id.
-//!
 //! Each provenance is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id
 //! repeats the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
 //!
@@ -11,11 +8,10 @@
 //! removal.
 //!
 //! ```text
-//! provenance := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
-//!               · bytes (sizes of those fields, 8 bytes each)?
+//! provenance := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each)
+//!               · bytes (summary) · bytes (sizes of those fields, 8 bytes each)?
 //! ```
-//! A *dismissal* says that the application has dealt with missed edits. It has the same format, with only the dots that
-//! were missed, and no time or fields.
+//! A dismissal has the same format, with only the dots that were missed, and no time or fields.
 
 use alloc::vec::Vec;
 

@@ -1,16 +1,11 @@
 //! Reports the edits that users lose when the result of a migration is replaced, where no hidden entry stands for them.
 //!
-//! A *result* is the data that one run of a migration has written, and its *remover* is the dot that its removal takes.
 //! A deletion leaves no entry, and nothing tells which item of one result is which of another. So such edits cannot be
 //! carried over, or reported one by one. The report has the whole field, as it looked on this replica before the
 //! removal arrived. Its edit puts copies of the replaced entries in the place of those of the remaining result.
 //!
 //! For example, a user deletes "b" from the list `[a, b]` of one result. A merge replaces that result by `[a, b, c]`,
 //! so "b" is back. The conflict has `[a]` as written and `[a, b, c]` as shown, and writing it again gives `[a]`.
-//!
-//! The *watch* finds the conflicts of each merge. Its *shape* is the schema that it reports on. An edit *rests on* a
-//! result if it names an item or a character that this has made, and its `Bond` says whether it only refers to that, or
-//! keeps it in view. The *provenance* of a result has the number of dots that it wrote into each field.
 
 use alloc::vec::Vec;
 

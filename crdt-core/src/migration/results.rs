@@ -1,8 +1,8 @@
 //! Decides which result of a migration stays, and whether a new one is needed.
 //!
-//! A *result* is the data that one run of a migration has written. Its *history* is the old data that it was computed
-//! from, as its *provenances* describe it: all dots that it had seen, and those that were live in the old fields. A
-//! result is *outdated* if another one has seen all of its history, and more. The result that stays is the *winner*.
+//! A result's *history* is the old data that it was computed from, as its provenances describe it: all dots that it had
+//! seen, and those that were live in the old fields. A result is *outdated* if another one has seen all of its history,
+//! and more.
 //!
 //! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen.
 //! The one that hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it
@@ -10,7 +10,7 @@
 //!
 //! For example, a team has made 40 edits in its result. A laptop returns with a result of its own, which has seen one
 //! more edit of the old field. Keeping the team's result hides 1 edit, and keeping the laptop's hides 40. So the team's
-//! stays, and the one edit is reported as *missed* until the application *dismisses* it.
+//! stays, and the one edit is reported as missed until the application dismisses it.
 //!
 //! Replicas that know different provenances, and releases that keep the longest result, can decide differently. So all
 //! results may be removed, or all but an outdated one. Then the migration runs again, on data that has all that any of

@@ -1,10 +1,9 @@
 //! Reduces a snapshot to what a serde type of the user's shows of it (feature `serde`).
 //!
-//! An assignment writes only the differences between its *base* and its data. With the reduced snapshot as the base,
+//! An assignment writes only the differences between its base and its data. With the reduced snapshot as the base,
 //! fields that the type does not know are in neither, so a value of the type leaves them alone.
 //!
-//! A *row* is the user's struct for one item of a list. It may have a field `$itemId`, which receives the id of its
-//! item.
+//! The user's struct for one item of a list may have a field `$itemId`, which receives the id of that item.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Carries the ids of list items through a serde type (feature `serde`).
 //!
 //! A snapshot has the ids beside the items of a list, while a *row*, which is the user's struct for one item, has its
-//! id in the field `$itemId`. Before deserialising, each id is *offered* as an extra field of its row. After
-//! serialising, the ids are *lifted* out of the rows again.
+//! id in the field `$itemId`. So each id is offered as an extra field of its row before deserialising, and lifted out
+//! of it after serialising.
 
 use alloc::vec::Vec;
 

@@ -1,7 +1,7 @@
 //! Counts the letters, marks and attributes of a rich text, to tell whether an edit has added or removed some.
 //!
-//! The save of a form uses this to detect lost edits. Its *base* is the data that the form was filled from. A rich text
-//! reads as *blocks*, such as paragraphs, whose inline content is letters with marks, embeds and tables.
+//! The save of a form uses this to detect lost edits. A rich text reads as blocks, such as paragraphs, whose inline
+//! content is letters with marks, embeds and tables.
 //!
 //! Web pages do this in `fields/rich/parts.ts`, as they write their rich texts themselves.
 

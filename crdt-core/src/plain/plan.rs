@@ -1,7 +1,7 @@
 //! Plans an assignment: finds the edits that turn stored data into the caller's plain data.
 //!
-//! The rule is a three-way merge. Most functions take three versions of one *place*, which is the root, a field, the
-//! value of a key, an item of a list or a node of a tree:
+//! The rule is a three-way merge. Most functions take three versions of the root, a field, the value of a key, an item
+//! of a list or a node of a tree:
 //!
 //! - `now` is a view of what is stored at present;
 //! - `base` is the snapshot that the caller started from, or a snapshot of `now` if the caller gave none;
@@ -18,13 +18,11 @@
 //!
 //! All data is validated and planned before the first write, so refused data changes nothing.
 //!
-//! A *save* is an assignment from a form, which has a base. It also records *losses*: edits since the base that the
-//! plan overwrites, moves or removes. Data is *complete* if a field that it leaves out is meant to be empty, as in the
-//! items of a list. *Red* data may be edited only by a commit. A *whole* map, list or JSON removes a value together
-//! with all concurrent edits in it.
+//! Data is *complete* if a field that it leaves out is meant to be empty, as in the items of a list. A *whole* map,
+//! list or JSON removes a value together with all concurrent edits in it.
 //!
-//! *Rows* are a compact encoding in which one edit adds many new items or keys. They are *open* while more may join
-//! that edit. The *rows of a serde type* are something else: the elements of the lists in a user's Rust value.
+//! One edit adds many new items or keys as [`Rows`](crate::state::rows::Rows), which stay open while more may join it.
+//! The rows of a serde type are something else; see `rows.rs`.
 //!
 //! This file dispatches by type, and plans structs and maps. The rest is in `plan/`:
 //!

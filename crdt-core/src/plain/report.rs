@@ -1,7 +1,7 @@
 //! Reports the conflicts of saving a form. They are plain data, as no hidden entry is stored for them.
 //!
-//! A form is filled from a *base* and saved later, while others may have edited the data. The planner turns the save
-//! into a [`Patch`], and finds two kinds of conflict:
+//! A form is saved some time after it was filled, and others may have edited the data meanwhile. The planner turns the
+//! save into a [`Patch`], and finds two kinds of conflict:
 //!
 //! - A change of the form is *dropped* if it lies in an item that somebody has removed since the base.
 //! - A [`Loss`] is a place where the patch takes away an edit that somebody has made since the base. That place is read

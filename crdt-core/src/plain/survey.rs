@@ -1,7 +1,7 @@
 //! Detects stored data of another type than its shape expects, as after a change of schema. A reader would take such
 //! data for empty.
 //!
-//! A *survey* looks only at samples of the keys and items, so its cost does not grow with the data. It notes two
+//! A [`Survey`] looks only at samples of the keys and items, so its cost does not grow with the data. It notes two
 //! things: whether any sample has another type, and whether any sample fits.
 
 use alloc::vec::Vec;

@@ -1,7 +1,6 @@
 //! Encodes and decodes whole buffers: a header, a table of ids, and a state, a delta or a set of dots.
 //!
-//! Each value has one *canonical spelling*. A decoder checks that by encoding what it has read, and comparing the
-//! bytes. The *root* is the outermost store of a state or a delta.
+//! Each value has one canonical encoding. A decoder checks that by encoding what it has read, and comparing the bytes.
 
 mod flagged;
 mod parts;

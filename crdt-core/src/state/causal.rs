@@ -1,9 +1,8 @@
 //! The replicated state. This module alone decides what a merge keeps.
 //!
-//! A state has *seen* a set of dots. Those that have an entry are *live*, and the others are *retired*. A merge adds
-//! the entries whose dots it has not seen, and removes those that the other side has retired. If two replicas have used
-//! one dot for different entries, the entry that *outranks* the other stays. The `merge_` functions return whether the
-//! state has changed.
+//! A merge adds the entries whose dots it has not seen, and removes those that the other side has retired. If two
+//! replicas have used one dot for different entries, the entry that [`outranks`] the other stays. The `merge_`
+//! functions return whether the state has changed.
 
 mod changes;
 mod partial;

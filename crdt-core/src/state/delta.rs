@@ -1,7 +1,7 @@
 //! Deltas, and the effect of merging one.
 //!
-//! A delta *creates* its `own` dots, and *retires* older ones, whose entries a merge removes. An own dot without an
-//! entry was *retired at birth*: it is the dot of a removal, or its entry was removed again within the delta.
+//! A delta creates its `own` dots, and retires older ones, whose entries a merge removes. An own dot without an entry
+//! was *retired at birth*: it is the dot of a removal, or its entry was removed again within the delta.
 
 use alloc::vec::Vec;
 use core::fmt;

@@ -1,13 +1,13 @@
 //! The cursor that an edit writes through.
 //!
 //! A cursor stands at one store inside the state. It *lifts* each entry that it writes into one of the store above, by
-//! adding its key, until the entry reaches the [`Transaction`] at the root. To *retire* a dot is to remove its entry.
+//! adding its key, until the entry reaches the [`Transaction`] at the root.
 //!
-//! A *scope* is one link of that chain, and the *ledger* has the operations on the whole edit, which need no path. The
-//! *voters* are the servers that order commits; a set at the root lists them, and no cursor may remove its entries.
+//! A [`Scope`] is one link of that chain, and the [`Ledger`] has the operations on the whole edit, which need no path.
+//! A set at the root lists the servers that vote on commits, and no cursor may remove its entries.
 //!
-//! A value is *unfit* if another program wrote it into a field whose Rust type cannot hold it. The struct around the
-//! field keeps such values; see `unfit.rs`. The build for browsers, `crdt_small`, has no typed structs.
+//! A struct keeps the values that the Rust types of its fields cannot hold; see `unfit.rs`. The build for browsers,
+//! `crdt_small`, has no typed structs.
 
 pub(crate) mod checkpoint;
 pub(crate) mod draft;

@@ -1,4 +1,4 @@
-//! The entries of a delta: a few in a sorted array, which is called a *row* here, or many in a store of their own.
+//! The entries of a delta: a few in a sorted array, or many in a store of their own.
 
 use alloc::boxed::Box;
 

@@ -1,7 +1,6 @@
-//! A store together with an index from each live dot to the *place* of its entry in that store.
+//! A store together with an index from each live dot to the [place](crate::state::store::Place) of its entry there.
 //!
-//! A dot is *live* while its entry is in the store. A place is a slot at each level of nested stores. Consecutive dots
-//! often share one, as the letters of a word do.
+//! Consecutive dots often share a place, as the letters of a word do.
 
 use alloc::vec::Vec;
 

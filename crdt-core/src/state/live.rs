@@ -1,16 +1,15 @@
-//! The index from each live dot to the *place* of its entry in the store.
+//! The index from each live dot to the [`Place`] of its entry in the store.
 //!
-//! The counters of each replica are cut into *pages* of 256. A page has one bit for each counter, which is set while
+//! The counters of each replica are cut into pages of 256. A [`Page`] has one bit for each counter, which is set while
 //! that dot is live, and the places of those dots in one of three forms ([`Places`]):
 //!
-//! - a *line*, if they are all the same or follow each other along one [axis](Place);
-//! - *stretches*, if consecutive dots mostly share a place;
+//! - one line, if they are all the same or follow each other along one [axis](Place);
+//! - one place for each stretch of dots, if consecutive dots mostly share a place;
 //! - one place for each dot otherwise.
 //!
 //! Throughout, `number` is the number of a page, and `at` is a bit in it.
 //!
-//! A place is a slot at each level of nested stores, and an axis is one of those levels. The *digest* is the sum of the
-//! hashes of all live dots, by which replicas compare their states.
+//! The index also keeps the sum of the hashes of all live dots, by which replicas compare their states.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

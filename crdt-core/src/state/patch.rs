@@ -4,8 +4,7 @@
 //! [`Writing`] carries it down from the root, and each store takes one step off the path. New items may come as
 //! [rows](crate::state::rows), which hold their data in one buffer.
 //!
-//! The *planner* compares plain data, such as JSON, with what is stored. A `Shape` describes the types of a store and
-//! of all stores in it. An item of a list or a node of a tree keeps its data in a map whose only key is null.
+//! An item of a list or a node of a tree keeps its data in a map whose only key is null.
 
 use alloc::vec::Vec;
 

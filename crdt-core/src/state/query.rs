@@ -3,9 +3,9 @@
 //! Each query is a struct with its arguments and its answer. It travels down the path of the entry through [`DotStore::undo`],
 //! and each store on the way adds what it knows. Some queries also rewrite the entry.
 //!
-//! An undo restores a removed entry as a *copy* under a new dot. The *rivals* of an entry are the writes at its place
-//! that replace each other, as in a register. A *whole* item of a list hides its content once it is removed, while a
-//! *plain* one stays as long as it has content. In JSON, a tag *owns* a container if the content belongs to that tag.
+//! The *rivals* of an entry are the writes at its place that replace each other, as in a register. A *whole* item of a
+//! list hides its content once it is removed, while a *plain* one stays as long as it has content. In JSON, a tag
+//! *owns* a container if the content belongs to that tag.
 
 use alloc::vec::Vec;
 

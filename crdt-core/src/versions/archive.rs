@@ -1,6 +1,6 @@
 //! Keeps versions of a state.
 //!
-//! Versions share their entries in a *pool*. Each version is only a summary of the dots that it had seen and held, from
+//! Versions share their entries in one pool. Each version is only a summary of the dots that it had seen and held, from
 //! which it is rebuilt when it is viewed.
 
 use core::fmt;

@@ -12,10 +12,7 @@
 //! at Bob:  Ann's delta retires x a second time, and leaves y there. So her removal has lost.
 //! ```
 //!
-//! To *retire* a dot is to remove its entry. A *local* removal is one that this replica had applied before the merge.
-//!
-//! A *place* is the path of a flag, a register, an element or a key. A *seed* is the initial content of a document, and
-//! *red* data is what only commits may write.
+//! A *local* removal is one that this replica had applied before the merge.
 
 use alloc::vec::Vec;
 

@@ -10,11 +10,8 @@
 //! erased:  the bytes have only "Plan"
 //! ```
 //!
-//! To *retire* a dot is to remove its entry. *Red* fields are those that only commits may write.
-//!
-//! A *shape* is a schema at run time. A *packed array* is an array of JSON whose numbers lie in one entry, which keeps
-//! the old numbers when single ones are replaced. The *origin* of a hidden entry is a dot that was written with the
-//! missing item around it.
+//! A *packed array* is an array of JSON whose numbers lie in one entry, which keeps the old numbers when single ones
+//! are replaced. The *origin* of a hidden entry is a dot that was written with the missing item around it.
 
 use alloc::vec::Vec;
 

@@ -10,8 +10,6 @@
 //! a text at title       leaves the shape after 1 step, which has another type there
 //! a register at colour  leaves the shape after 1 step, which does not know the name
 //! ```
-//!
-//! A *shape* is a schema at run time. A *flow* is one of the texts inside a rich text.
 
 use alloc::vec::Vec;
 

@@ -9,8 +9,6 @@
 //! her report has only ", green", as the card went in an earlier merge
 //! `complete` adds the remembered card, so that writing the report again gives "Tea, green"
 //! ```
-//!
-//! The *root* of a hidden edit is the outermost hidden item around it.
 
 use core::panic::AssertUnwindSafe;
 

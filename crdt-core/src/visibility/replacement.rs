@@ -1,9 +1,8 @@
 //! Reports a whole field in which one result of a migration has replaced another, and writes that field again.
 //!
-//! A *result* is what one run of a [`Migration`](crate::migrations::Migration) has written, under a writer id of its own. Of
-//! concurrent results, one stays and the others are removed. Deletions and moves in a removed result leave no hidden
-//! entry to report, so the report has the whole field. Its edit is a *replacement*: it removes the remaining result
-//! from the field, and writes copies of what the field held before.
+//! Of the concurrent results of a [`Migration`](crate::migrations::Migration), one stays and the others are removed.
+//! Deletions and moves in a removed result leave no hidden entry to report, so the report has the whole field. Its edit
+//! is a *replacement*: it removes the remaining result from the field, and writes copies of what the field held before.
 //!
 //! ```text
 //! Ann migrates to [tea, milk] and deletes milk  ∥  Bob migrates to [tea, milk], and his result stays
@@ -11,9 +10,6 @@
 //! Ann's report:  written [tea], shown [tea, milk]
 //! replacement:   remove Bob's items, and write a copy of Ann's tea
 //! ```
-//!
-//! To *retire* a dot is to remove its entry. A *shape* is a schema at run time, and a *snapshot* is the plain data that
-//! a reader sees.
 
 use alloc::vec::Vec;
 

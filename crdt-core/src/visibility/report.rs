@@ -11,8 +11,7 @@
 //! reports:  one for Ann at the card, the innermost place around her two edits; one for Cy at the notes
 //! ```
 //!
-//! A *mark* or *style* formats a range of a rich text. A *seed* is the initial content of a document. A *shape* is a
-//! schema at run time. An entry is *superseded* if only a value of its own writer hides it.
+//! An entry is *superseded* if only a value of its own writer hides it.
 //!
 //! `part_of` copies some entries into a state of their own. `reveal` edits such a copy until its entries show, so that
 //! they can be read, and lists those that another of them keeps hidden.

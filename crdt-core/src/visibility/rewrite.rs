@@ -10,11 +10,10 @@
 //! dismiss:      remove ", green"
 //! ```
 //!
-//! `stored.rs` describes the `entries` and the `context` of a reported edit. To *retire* a dot is to remove its entry.
+//! `stored.rs` describes the `entries` and the `context` of a reported edit.
 //!
-//! A *shape* is a schema at run time. A *tombstone* records a deletion in a type where the last writer wins. A *mark*
-//! or *style* formats a range of a rich text. The *blockers* of an entry show instead of it, and its *covers* are the
-//! marks that show in place of it or of a part of it.
+//! The *blockers* of an entry show instead of it, and its *covers* are the marks that show in place of it or of a part
+//! of it.
 
 use alloc::vec::Vec;
 

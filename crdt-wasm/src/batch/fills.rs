@@ -3,8 +3,7 @@
 //! A [fill](crate::fill) writes new items, nodes or keys without computing their changes. To *expand* it is to compute
 //! them after all and add them to the batch, so that they combine with those of a later edit.
 //!
-//! A *turn* is the position of an edit in its batch. A fill that is never expanded reaches JavaScript as a
-//! *description*, which holds its encoded data.
+//! A fill that is never expanded reaches JavaScript as a description, which holds its encoded data.
 
 use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::internal::small::{BTreeMap, BTreeSet, hash_of};

@@ -1,8 +1,7 @@
 //! Connects `Json` and `WholeJson` to the law tests: how to make an edit, and how to read the result.
 //!
 //! A *way* is a path as the specification has it, with a number for each step: a key, or an item counted in the order
-//! of ids. A *pointer* is the JSON Pointer to the same place. *Remains* are concurrent writes in a container that was
-//! removed. They are hidden, and a later edit nearby may *sweep* them away.
+//! of ids. A `pointer` is the JSON Pointer to the same place.
 
 use super::register::stamp;
 use crate::data::change::{Observed, Path};

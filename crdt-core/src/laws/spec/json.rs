@@ -1,13 +1,13 @@
-//! Specifies what a reader of JSON should see. An *event* is one edit, and a *view* the events that a replica knows. An
-//! item is named by the writer and the number of the event that inserted it.
+//! Specifies what a reader of JSON should see. An item is named by the writer and the number of the event that inserted
+//! it.
 //!
 //! As for lists, this does not cover JSON inside an `OrMap`.
 //!
-//! An *effect* is an event with its path resolved to a *place*, as its writer saw the data. *Remains* are the keys or
-//! items of a removed container that the removal had not seen. A later edit nearby may *sweep* them away.
+//! The path of each event is resolved as its writer saw the data. *Remains* are the keys or items of a removed
+//! container that the removal had not seen. A later edit nearby may sweep them away.
 //!
 //! In `WholeJson`, keys and items belong to the very container in which they were written. So there, a container is
-//! identified by its *maker*, the event that wrote it. Elsewhere the maker is `None`.
+//! identified by `maker`, the event that wrote it. Elsewhere that is `None`.
 
 use super::Specification;
 use crate::laws::execution::{EventId, Occurrence, View};

@@ -1,5 +1,5 @@
-//! Specifies the list items that earlier releases have stored, which an edit brings back. `whole.rs` has the rule of new
-//! items. An *event* is one edit, and a *view* the events that a replica knows.
+//! Specifies the list items that earlier releases have stored, which an edit brings back. `whole.rs` has the rule of
+//! new items.
 
 use super::Specification;
 use crate::laws::execution::{EventId, EventSet, View};

@@ -1,7 +1,6 @@
-//! Specifies trees. An *event* is one edit. A node has the number of the event that created it, and an edge that of the
-//! event that wrote it.
+//! Specifies trees. A node has the number of the event that created it, and an edge that of the event that wrote it.
 //!
-//! An *edge* gives a node a parent. The node's *birth* is an edge of rank 0, and each move is an edge of a higher rank.
+//! An edge gives a node a parent. The node's creation is an edge of rank 0, and each move is an edge of a higher rank.
 //! The greatest edge of a node whose parent exists and that closes no cycle is *in force*. A move that ranks above that
 //! one is *passed over*. A *scene* is the tree that some events give, and a *deed* is what one event did in the scene
 //! that its writer saw.

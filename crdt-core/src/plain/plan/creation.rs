@@ -1,6 +1,6 @@
 //! Tells a stored item from a similar item of a base without ids, by the values that the stored one was created with.
 //!
-//! A *base* is the plain data that a form was filled from. It has no ids of items if it went through JSON.
+//! A base has no ids of items if it went through JSON.
 //!
 //! The rule: a base is read after its items were created. So it has each value that an item has held since its
 //! creation, and an item with another such value is another item, however much the two resemble each other.

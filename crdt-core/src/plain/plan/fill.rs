@@ -1,8 +1,7 @@
 //! Plans new items, nodes and keys as [rows](crate::state::rows), which is a short path for bulk data.
 //!
-//! A *row* is all data of one new item, node or key in a compact encoding, from which a store builds it in one pass.
-//! The rule: rows have the same effect as the single edits that they replace, and neighbours that follow each other
-//! share one edit.
+//! A store builds them in one pass. The rule: rows have the same effect as the single edits that they replace, and
+//! neighbours that follow each other share one edit.
 //!
 //! ```text
 //! next           [{ name: "gas", paid: true }, { name: "rent" }], for an empty list
@@ -13,8 +12,7 @@
 //! This module decides nothing and reports no errors. It *declines* data that rows cannot express, or that is invalid.
 //! The planner then creates the item with a single edit, and goes on with the places in it, where it tries rows again.
 //!
-//! `now` is a view of the stored container, and `next` the data of its new child. The *patch* is the list of planned
-//! edits. A `Tag` names the type of a container, and the *label* before an item names its parent in a tree, or is null.
+//! `now` is a view of the stored container, and `next` the data of its new child.
 
 mod body;
 

@@ -1,8 +1,5 @@
 //! Plans the values of JSON, whose kind can change with each write.
 //!
-//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, and
-//! `next` is the caller's new data. `now` is a view of what is stored at present.
-//!
 //! The rule: an object or an array that stays one is edited in place, as a map or a list is, so concurrent edits in it
 //! survive. Any other value is replaced by one write. A tuple that keeps its length gets all its numbers in one write.
 //!
@@ -12,8 +9,8 @@
 //! plan   put 2 at a.x, put "none" at b
 //! ```
 //!
-//! A new value is validated here against the limits of depth and size. The *weight* of a path is the number of bytes in
-//! its keys, which are written with each value below them. *Levels* are the containers around a value in the encoding.
+//! A new value is validated here against the limits of depth and size. The keys on its path count for the size, as they
+//! are written with each value below them.
 
 use alloc::vec::Vec;
 

@@ -1,8 +1,5 @@
 //! Plans the *leaves*, which are the types that hold no others: counters, flags, registers, sets and texts.
 //!
-//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, and
-//! `next` is the caller's new data. A *save* is an assignment from a form, which was filled from the base.
-//!
 //! The rule: counters, sets and texts get the difference between `base` and `next`, so it combines with the edits that
 //! others have made to `now`, the stored value. Flags and registers are overwritten.
 //!
@@ -13,7 +10,7 @@
 //! register   x      y       z         write y
 //! ```
 //!
-//! A save also records *losses*: the overwritten `z`, and the 17, which is a *blend* of two changes that nobody typed.
+//! A save also records two losses: the overwritten `z`, and the 17, which blends two changes and which nobody typed.
 
 use alloc::vec::Vec;
 

@@ -1,9 +1,5 @@
 //! Plans lists, and the arrays of JSON.
 //!
-//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, `next`
-//! is the caller's new data, and `now` is a view of what is stored at present. A *save* is an assignment from a form,
-//! which was filled from the base.
-//!
 //! The rule: an item that the data still has stays the same item, so concurrent edits in it survive. Each item of the
 //! data is matched with an item of the base, its *source*, and each item of the base is looked up in the stored list.
 //! An item of the base that is no source is removed, and an item of the data without a source is inserted. The longest
@@ -16,8 +12,8 @@
 //! plan   remove gas, insert phone behind water
 //! ```
 //!
-//! A save also records *losses*: edits since the base that it takes away. If its base has no ids, the lookup in the
-//! stored list goes by content and may find somebody else's similar item. A change of such a *guess* is a loss too.
+//! If the base of a save has no ids, the lookup in the stored list goes by content and may find somebody else's similar
+//! item. A change of such a *guess* is reported as a loss.
 
 use alloc::vec;
 use alloc::vec::Vec;

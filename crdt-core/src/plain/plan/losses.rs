@@ -1,7 +1,4 @@
-//! Records the *losses* of a form's save: the edits since its base that it takes away.
-//!
-//! The *base* is the data that the form was filled from, `next` is the data that it saves, and `now` is a view of what
-//! is stored at present.
+//! Records each [`Loss`] of a form's save.
 //!
 //! The rule: a save always wins, but never silently. Before the planner overwrites or removes a place, it looks there
 //! for *unseen* data, which is stored and which the base lacks. If there is some, it records a loss, which later

@@ -1,8 +1,7 @@
 //! Records which stored item each row of a save stands for.
 //!
-//! A *save* is an assignment from a form, which was filled from a *base*. A form may be saved again without being
-//! filled anew, as by a double click or an autosave. That save starts from the data of the last one, which serves as a
-//! base only with the ids of its items:
+//! A form may be saved again without being filled anew, as by a double click or an autosave. That save starts from the
+//! data of the last one, which serves as a base only with the ids of its items:
 //!
 //! ```text
 //! base          tea (a1)

@@ -1,8 +1,5 @@
 //! Finds the items of a base among those that a list has at present.
 //!
-//! A *base* is the plain data that the caller of an assignment started from. A *save* is an assignment from a form,
-//! which was filled from the base.
-//!
 //! A base with ids is looked up by them. A base that went through JSON has none, and others may have edited its items
 //! since. The rule for it: a wrong pair would edit somebody else's item, while a missing pair only causes a report. So
 //! an item is paired only with evidence, and counts as removed otherwise.
@@ -13,9 +10,8 @@
 //! { name: "bolt", unit: "kg" }   { name: "washer", unit: "kg" }   not paired, if it was created as "washer"
 //! ```
 //!
-//! The evidence is in the *leaves* of an item: a hash of each of its strings and numbers, with the keys above it. A
-//! leaf that only one item has is a vote for that item, and a string has more votes than a number. `print` hashes all
-//! content of an item.
+//! The evidence is a hash of each string and number in an item, with the keys above it. Such a leaf is a vote for an
+//! item if no other has it, and a string has more votes than a number. `print` hashes all content of an item.
 
 use alloc::vec;
 use alloc::vec::Vec;

@@ -1,8 +1,8 @@
 //! Keeps a value of a serde type from losing stored fields that the type does not know (feature `serde`).
 //!
-//! A *row* here is an element of a list in the caller's value, and an *item* is the stored element that it stands for.
-//! The rule: unknown fields stay with their item, or the whole plan is refused. Rows that have an `$itemId` are matched
-//! with their items by that. Other rows are matched by content, and refused where that is ambiguous:
+//! The rule: unknown fields stay with their stored item, or the whole plan is refused. Rows of the caller's value that
+//! have an `$itemId` are matched with their items by that. Other rows are matched by content, and refused where that is
+//! ambiguous:
 //!
 //! ```text
 //! stored   [{ label: "Tea", owner: "Ada" }]     the type has no `owner`

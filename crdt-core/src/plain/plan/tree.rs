@@ -1,11 +1,7 @@
 //! Plans trees.
 //!
-//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, `next`
-//! is the caller's new data, and `now` is a view of what is stored at present. A *save* is an assignment from a form,
-//! which was filled from the base.
-//!
-//! As plain data, a tree is three *outlines*, one for each of its *tops*: `root`, `bin` and `strays` (nodes whose
-//! parent is gone). An outline lists `{ id, depth, data }` for each node, in depth-first order.
+//! As plain data, a tree is three *outlines*, one each for `root`, `bin` and `strays` (nodes whose parent is gone). An
+//! outline lists `{ id, depth, data }` for each node, in depth-first order.
 //!
 //! The rule: nodes are matched by their ids alone. A node that the data has dropped from the base is removed, and one
 //! with an unknown id, or with none, is created. A node is moved only if the data gives it another parent or order than
@@ -18,8 +14,7 @@
 //! plan   move c to the root, behind a         d stays under a
 //! ```
 //!
-//! A save also records *losses*: edits since the base that it takes away. Nothing here is recursive, as a tree may be
-//! deeper than the stack.
+//! Nothing here is recursive, as a tree may be deeper than the stack.
 
 use alloc::vec;
 use alloc::vec::Vec;

@@ -1,4 +1,4 @@
-//! Searches a place for *unseen* data, which is stored but missing from a form's base, and finds out who wrote it.
+//! Searches a place for data that is stored but missing from a form's base, and finds out who wrote it.
 //!
 //! The rule: additions, changes and moves count, because removing the place would lose them. Deletions do not, because
 //! a removal deletes that data anyway. A writer is named only if one replica has written all unseen data.
@@ -10,8 +10,7 @@
 //! {a}           {a, b (Bob), c (Eve)}                unseen, by no single writer
 //! ```
 //!
-//! The *base* is the data that the form was filled from. A *leaf* is a type that holds no others. A dot names the
-//! replica that made a write. The *small build* is that for web pages, where JavaScript compares rich texts itself.
+//! In the build for web pages, JavaScript compares rich texts itself.
 
 use alloc::borrow::Cow;
 use alloc::vec;

@@ -3,7 +3,6 @@
 //!
 //! Entries are encoded as the store that holds them. A delta with at most one takes the short path in
 //! [`single`](super::single), which gives the same bytes. The bytes of an earlier release are read by [`flagged`].
-//! An encoding is *canonical* if it is the one that encoding its value gives.
 
 use alloc::boxed::Box;
 

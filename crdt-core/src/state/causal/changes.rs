@@ -1,13 +1,10 @@
 //! Merges a delta and reports what a reader notices, or lists the places that a merge would touch.
 //!
-//! A merge *touches* the entries that it adds and those that it removes. Only their places can change, so only these
-//! are read, once before the merge and once after it. The [`Reporter`] does the reading.
+//! Only the places of the entries that a merge adds or removes can change, so only these are read, once before the
+//! merge and once after it. The [`Reporter`] does the reading.
 //!
 //! For example, a delta overwrites the register `title`: it has one new entry, and retires the old one. Both lie at the
 //! same place, so there is one change, from the old value to the new one. Merging the delta again touches nothing.
-//!
-//! A *place* is one thing that a reader can see, such as a register or a list item. Each entry holds the path to its
-//! place.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

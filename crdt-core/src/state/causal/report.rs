@@ -1,6 +1,5 @@
 //! Works out what a reader notices of a merge or an edit, without comparing whole states.
 //!
-//! A *place* is one thing that a reader can see: a register, a counter, an element, an item of a list, a node, a text.
 //! The [`Reporter`] reads each place once before it is first touched, and once at the end. What differs is a
 //! [`Change`].
 //!
@@ -15,12 +14,12 @@
 //! at index 0. The second notes the flag as unset, and `b` at index 0, which the end corrects to its original index 1.
 //! The report says that `a` has gone from index 0, and that the flag is set.
 //!
-//! A *whole* item of a list, a value of a whole map and a node of a tree hide their content when they are removed, and
-//! show it when they come back. Those entries are the *dependents* of the step. An *outline* reports a new item as one
-//! change, without its content.
+//! Removing a whole item of a list, a value of a whole map or a node of a tree hides its content, and bringing it back
+//! shows that again. Those entries are the *dependents* of the step. An [`Outline`] reports a new item as one change,
+//! without its content.
 //!
-//! An *edge* is the entry that gives a node of a tree its parent. It is *overruled* if it would close a cycle. The
-//! *sharers* of a character are others at the same position of a text, as an undo writes them; a reader sees only one.
+//! The entry that gives a node of a tree its parent is overruled if it would close a cycle. The *sharers* of a
+//! character are others at the same position of a text, as an undo writes them; a reader sees only one.
 
 use core::mem;
 

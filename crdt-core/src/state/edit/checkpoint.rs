@@ -1,8 +1,7 @@
 //! Moves a writer's latest edits to another id.
 //!
-//! A *running total* is the entry of a counter that holds all that one replica has counted so far. It is the only entry
-//! that moves *in part*: the amount from before the checkpoint stays with the old id. So a checkpoint saves these
-//! entries.
+//! The entry of a counter holds a running total of all that one replica has counted. It is the only entry that moves in
+//! part: the amount from before the checkpoint stays with the old id. So a checkpoint saves these entries.
 
 use alloc::vec::Vec;
 use core::fmt;

@@ -5,7 +5,7 @@
 //! like any entry, and each store on the way down passes the rows on to the part that it leads into. Where a store
 //! cannot do that, the entries are put one by one.
 //!
-//! To *graft* is to add entries to a store. `UNFIT` is the error for rows that were planned for another type of store.
+//! `UNFIT` is the error for rows that were planned for another type of store.
 
 use alloc::vec::Vec;
 

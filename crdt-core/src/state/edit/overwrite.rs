@@ -1,6 +1,4 @@
 //! The short path on which a new write of a register takes the place of the old one. No entry is built, and no store is searched.
-//!
-//! A *place* is where a store keeps an entry, as the index of live dots remembers it.
 
 use crate::clock::dot::Dot;
 use crate::state::entries::Entries;

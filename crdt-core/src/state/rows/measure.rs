@@ -1,8 +1,8 @@
 //! Validates [rows](super) in one pass, and counts the dots and timestamps that they will take.
 //!
-//! Rows hold new items, nodes or keys as nested *bodies*, each after a [`Tag`] that says how to read it. The parent
-//! module has the grammar. Their entries are never checked one by one, so this pass also finds upper bounds on the
-//! *weight* of an entry, which estimates its bytes, and on its *levels*, the stores and values that it is nested in.
+//! The parent module has the grammar of rows. Their entries are never checked one by one, so this pass also finds upper
+//! bounds on the [weight](crate::dot_store::DotStore::weigh) of an entry, and on the levels of stores and values that
+//! it is nested in.
 //!
 //! A method that returns `None` has found the bytes invalid.
 

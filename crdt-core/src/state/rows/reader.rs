@@ -1,10 +1,8 @@
 //! Reads [rows](super) for the stores that are built from them, and hands out their dots and timestamps in order.
 //!
-//! Rows hold new items, nodes or keys as nested *bodies*, each after a [`Tag`] that says how to read it. Each store
-//! reads its own body, and passes the reader on to the stores inside it.
+//! Each store reads its own body, and passes the reader on to the stores inside it.
 //!
-//! The *label* of a child is the value before its body: null in a list, and the parent in a tree. To *graft* is to add
-//! an entry to a store. The *small build* is the one for browsers.
+//! The *label* of a child is the value before its body: null in a list, and the parent in a tree.
 
 use core::fmt;
 

@@ -1,7 +1,6 @@
 //! The byte before each body in [rows](super). It holds the [`Kind`] of the store, and flags for how to read the body.
 //!
-//! *Rows* hold the data of new items, nodes or keys in one buffer, and a *body* is the part for one store. A value of
-//! JSON is stored as a register, beside which lies the *content* of an object or an array.
+//! A value of JSON is stored as a register, beside which lies the content of an object or an array.
 
 use crate::codec::Kind;
 use crate::data::shape::Type;

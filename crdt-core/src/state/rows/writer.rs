@@ -1,4 +1,4 @@
-//! Writes [rows](super): the data of new items, nodes or keys, as nested *bodies* that each follow a [`Tag`].
+//! Writes [rows](super).
 //!
 //! The caller follows the grammar in the parent module. Nothing is validated before [`RowWriter::finish`].
 

@@ -1,19 +1,13 @@
-//! Encodes plain data as the *body* of a row, which is the content of a new place in the format of
-//! [`rows`](crate::state::rows).
+//! Encodes plain data as the body of a row, in the format of [`rows`](crate::state::rows).
 //!
 //! The rule: a body holds exactly what the planner would write into an empty place with single edits, in the same
-//! order. So a value that leaves its place empty is left out, together with its name. Data that the planner would
-//! refuse, or that rows cannot express, is *declined*: the method returns `None`, and the caller discards the whole
-//! row.
+//! order. So a value that leaves its place empty is left out, together with its name. For data that the planner would
+//! refuse, or that rows cannot express, a method returns `None`, and the caller discards the whole row.
 //!
 //! ```text
 //! data   { done: false, name: "gas" }
 //! body   2 · "name" · tag of a text · "gas" · END      2 fields were given, and `done` writes nothing
 //! ```
-//!
-//! A *tag* names the type of the body behind it. A *label* before an item or a node names its parent. As plain data, a
-//! tree is an *outline* of nodes for each of its three *tops*: the root, the bin, and the *strays*, whose parent is
-//! gone.
 
 use alloc::borrow::Cow;
 use alloc::vec;
