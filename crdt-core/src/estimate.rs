@@ -60,7 +60,10 @@ pub fn karp_flatt(speedup: f64, threads: u32) -> Option<f64> {
 /// ```
 #[must_use]
 pub fn stale_read(replicas: u16, written: u16, read: u16) -> Option<f64> {
-    let lacking = replicas.checked_sub(written).filter(|_| read <= replicas)?;
+    if read > replicas {
+        return None;
+    }
+    let lacking = replicas.checked_sub(written)?;
     Some((0..read).map(|asked| f64::from(lacking.saturating_sub(asked)) / f64::from(replicas - asked)).product())
 }
 

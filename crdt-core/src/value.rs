@@ -335,7 +335,8 @@ elements! {
     usize: |int| Value::Int(*int as i128), Value::Int(int) => Self::try_from(int).ok(), true;
     char: |char| Value::Text(String::from(*char)), Value::Text(text) => {
         let mut chars = text.chars();
-        chars.next().filter(|_| chars.next().is_none())
+        let first = chars.next();
+        if chars.next().is_none() { first } else { None }
     }, true;
     /// Encoded as 16 bytes.
     uuid::Uuid: |uuid| Value::Bytes(uuid.as_bytes().to_vec()), Value::Bytes(bytes) => Self::from_slice(&bytes).ok(), true;

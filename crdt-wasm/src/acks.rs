@@ -118,7 +118,9 @@ impl Acks {
         // migrations. Any replica can make those again, so they count as confirmed.
         if self.unacked() > 0 && replica.readable().is_some() {
             let migrated = Migration::dots_among(replica.state().seen());
-            self.0.iter_mut().for_each(|writer| writer.acked = writer.acked.max(migrated.last(writer.id)));
+            for writer in self.0.iter_mut() {
+                writer.acked = writer.acked.max(migrated.last(writer.id));
+            }
         }
     }
 

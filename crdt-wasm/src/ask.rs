@@ -172,7 +172,9 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         | u8::from(achieved.linearizable) << 3);
     out.f64(since);
     out.u32(confirmers.len());
-    confirmers.iter().for_each(|id| out.id(*id));
+    for id in confirmers.iter() {
+        out.id(*id);
+    }
     if let Outcome::Rights { here, elsewhere } = outcome {
         out.f64(here as f64);
         out.f64(elsewhere as f64);

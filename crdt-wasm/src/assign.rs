@@ -128,8 +128,14 @@ pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
                 has_removed = doc.write_run(handle, plan.runs.pop().ok_or(Code::Disposed)?, &mut plan.created)?;
             }
             out.u8(has_removed.into());
-            plan.created[known..].iter().filter(|_| plan.has_rich_text).for_each(|id| out.dot(*id));
-            doc.plans.extend((!plan.runs.is_empty()).then_some(plan));
+            if plan.has_rich_text {
+                for id in &plan.created[known..] {
+                    out.dot(*id);
+                }
+            }
+            if !plan.runs.is_empty() {
+                doc.plans.push(plan);
+            }
             Ok(())
         })
     })

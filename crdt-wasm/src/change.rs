@@ -58,7 +58,9 @@ pub(crate) fn at(path: Path) -> Change {
 /// Encodes a count and then the changes.
 pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     out.u32(changes.len());
-    changes.iter().for_each(|change| write_one(change, handles, out));
+    for change in changes.iter() {
+        write_one(change, handles, out);
+    }
 }
 
 /// Encodes one change: the deepest open handle on its path, the rest of the path, the observation before, and the
@@ -122,7 +124,9 @@ fn write_observed(observed: &Observed, out: &mut Out) {
         Observed::Values(values) => {
             out.u8(Observation::Values as u8);
             out.u32(values.len());
-            values.iter().for_each(|value| out.value(value));
+            for value in values.iter() {
+                out.value(value);
+            }
         }
         Observed::Crowded => out.u8(Observation::Crowded as u8),
         Observed::Revision(_) => out.u8(Observation::Revision as u8),

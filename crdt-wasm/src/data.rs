@@ -55,10 +55,10 @@ impl In<'_> {
         // Codes from 128 on name the types that have no `Kind` of their own, in this order.
         let others = [Type::WholeMap, Type::Json, Type::WholeJson];
         let known = Kind::KNOWN.iter().find(|kind| **kind as u8 == code).map(|kind| Type::Of(*kind));
-        let of = known
-            .or(others.get(usize::from(code ^ 0x80)).copied())
-            .filter(|_| levels < LEVELS_MAX)
-            .ok_or(Code::Schema)?;
+        let of = known.or(others.get(usize::from(code ^ 0x80)).copied()).ok_or(Code::Schema)?;
+        if levels >= LEVELS_MAX {
+            return Err(Code::Schema);
+        }
 
         // Next come the field by which list items are recognised, and the named children. Only a struct has several.
         let id_key = self.value()?;
@@ -154,10 +154,14 @@ impl Out {
                 let is_packed = !ids.is_empty() && ids.iter().copied().eq((0..ids.len()).map(packed_id));
                 self.u8(if is_packed { Form::Packed } else { Form::List } as u8);
                 self.u32(items.len());
-                items.iter().for_each(|item| self.data(item));
+                for item in items.iter() {
+                    self.data(item);
+                }
                 if !is_packed {
                     self.u32(ids.len());
-                    ids.iter().for_each(|id| self.dot(*id));
+                    for id in ids.iter() {
+                        self.dot(*id);
+                    }
                 }
             }
             Snapshot::Map(entries) => {
@@ -174,7 +178,9 @@ impl Out {
 
     pub(crate) fn path(&mut self, path: &[Step]) {
         self.u8(path.len() as u8);
-        path.iter().for_each(|step| write_step(step, self));
+        for step in path.iter() {
+            write_step(step, self);
+        }
     }
 
     /// An index, or 2³² − 1 for none.
@@ -200,8 +206,12 @@ impl Out {
                 out.dot(*id);
             }
             out.u32(pairing.added.len());
-            pairing.added.iter().for_each(|row| out.u32(*row));
-            pairing.others.iter().for_each(|id| out.dot(*id));
+            for row in pairing.added.iter() {
+                out.u32(*row);
+            }
+            for id in pairing.others.iter() {
+                out.dot(*id);
+            }
         });
     }
 
@@ -216,7 +226,8 @@ impl Out {
             }
             Op::Foreign(base, next) => {
                 self.u8(PlanOp::Foreign as u8);
-                [base, next].into_iter().for_each(|number| self.index(*number));
+                self.index(*base);
+                self.index(*next);
             }
             _ => {}
         }

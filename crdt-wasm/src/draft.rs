@@ -104,9 +104,9 @@ impl Doc {
         self.plans.clear();
         self.batch.clear();
         let Some(Trial { draft: Some(draft), validity }) = self.trial.take() else { return Err(Code::AsyncEdit) };
-        let call = match within_ms.filter(|_| validity.is_ok()) {
-            Some(within_ms) => self.replica.propose_draft(*draft, self.by(within_ms), self.now),
-            None => self.replica.end_draft(*draft).map(|_| None),
+        let call = match within_ms {
+            Some(within_ms) if validity.is_ok() => self.replica.propose_draft(*draft, self.by(within_ms), self.now),
+            _ => self.replica.end_draft(*draft).map(|_| None),
         };
         self.settle();
         validity?;

@@ -276,7 +276,9 @@ impl Fill {
             out.u8((end.json_dots - start.json_dots == end.dots - start.dots).into());
         }
         out.u32(4 * self.rows.items().len());
-        self.rows.items().iter().for_each(|dots| out.u32(*dots as usize));
+        for dots in self.rows.items().iter() {
+            out.u32(*dots as usize);
+        }
         out.set_len(description);
     }
 

@@ -10,7 +10,9 @@ impl Doc {
         out.u8(u8::from(health.edits.is_ok() && !self.is_window_full()));
         out.count(health.violations.total());
         out.u32(health.linked.len());
-        health.linked.iter().for_each(|id| out.id(*id));
+        for id in health.linked.iter() {
+            out.id(*id);
+        }
         if let Some(voters) = health.voters {
             out.u8(u8::from(self.replica.votes()));
             out.u32(voters.reached);

@@ -104,7 +104,9 @@ pub fn erase_hidden(doc: u32, handle: u32) -> Vec<u8> {
                 Ok(())
             })?;
             crate::change::write(&changes, &doc.handles, out);
-            kept.iter().for_each(|path| out.path(path));
+            for path in kept.iter() {
+                out.path(path);
+            }
             Ok(())
         })
     })
@@ -165,14 +167,15 @@ impl Doc {
         for conflict in conflicts {
             out.u8(conflict.kind as u8);
             out.path(&conflict.path);
-            [&conflict.written, &conflict.shown].into_iter().for_each(|data| out.data(data));
+            out.data(&conflict.written);
+            out.data(&conflict.shown);
             out.id(conflict.dot.replica());
             out.u8(self.acks.is_own(conflict.dot.replica(), self.replica.id()).into());
 
             let author = |dot: Option<Dot>| authors.of(dot?);
-            [Some(conflict.dot), conflict.winner]
-                .into_iter()
-                .for_each(|dot| out.value(author(dot).unwrap_or(&Value::Null)));
+            for dot in [Some(conflict.dot), conflict.winner] {
+                out.value(author(dot).unwrap_or(&Value::Null));
+            }
             out.bytes(&conflict.edit);
 
             // Three flags follow: the losing edit is still stored, it covers a whole field, and the schema lacks that

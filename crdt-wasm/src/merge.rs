@@ -141,7 +141,9 @@ impl Doc {
     /// Takes in what other tabs have left in the store.
     pub(crate) fn merge_stored(&mut self, stored: &Stored) -> Result<(), Code> {
         stored.check()?;
-        stored.acks.iter().for_each(|(writer, acked)| self.acks.note_stored(writer, acked));
+        for (writer, acked) in stored.acks.iter() {
+            self.acks.note_stored(writer, acked);
+        }
         if !stored.received.is_subset(self.replica.received()) {
             self.ledger.take_from(&stored.checkpoints);
             self.show();

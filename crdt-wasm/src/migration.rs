@@ -51,9 +51,9 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
                 }
                 MigrationQuery::Need => {
                     let need = migrator.need(state);
-                    [Need::FirstResult, Need::NewResult, Need::Comparison]
-                        .iter()
-                        .for_each(|it| out.u8((*it == need).into()));
+                    for it in [Need::FirstResult, Need::NewResult, Need::Comparison] {
+                        out.u8((it == need).into());
+                    }
                     out.u32(migrator.removed_results(state.seen()));
                 }
                 MigrationQuery::Writer => out.id(migrator.writer(state, data)),
@@ -64,7 +64,11 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
                     out.u8(Migration::changes_data(written.seen()).into());
                     out.raw(&written.encode());
                 }
-                MigrationQuery::Replaced => migrator.replaced(state).iter().for_each(|it| out.bytes(&it.encode())),
+                MigrationQuery::Replaced => {
+                    for it in migrator.replaced(state).iter() {
+                        out.bytes(&it.encode());
+                    }
+                }
                 MigrationQuery::Missed => {
                     if let Some(missed) = migrator.missed(state) {
                         out.count(missed.removed);
@@ -110,7 +114,9 @@ pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8]) -> Vec<u8> {
                 known.push(read_migration(&mut from)?);
             }
             let lacked = Migration::fields_lacked(&doc.decode(version)?, doc.replica.state(), &shape, &known);
-            lacked.iter().for_each(|path| out.path(path));
+            for path in lacked.iter() {
+                out.path(path);
+            }
             Ok(())
         })
     })

@@ -46,8 +46,10 @@ pub fn open_rows(doc: u32, handle: u32, name: &[u8], index: u32) -> Vec<u8> {
 
             let last = doc.own_last();
             let is_free = doc.trial.is_none() && doc.replica.ticket().is_ok() && doc.replica.last_issued() == last;
-            let far = Dot::new(doc.replica.id(), last + DOTS_MAX).filter(|_| is_free && is_short(&path));
-            let Some(far) = far else { return Ok(()) };
+            let Some(far) = Dot::new(doc.replica.id(), last + DOTS_MAX) else { return Ok(()) };
+            if !is_free || !is_short(&path) {
+                return Ok(());
+            }
 
             let index = index as usize;
             let list = if let Some(Place::List(list)) = doc.place(handle)? { Some(list) } else { None };

@@ -230,7 +230,7 @@ impl Doc {
                 && self.replica.ticket().is_ok()
                 && (self.before.is_some() || !self.is_window_full())
                 && (self.own_last()..COUNTER_MAX - WAITING_MAX as u64).contains(&last);
-        Dot::new(self.replica.id(), last + waiting + 1).filter(|_| is_certain)
+        if is_certain { Dot::new(self.replica.id(), last + waiting + 1) } else { None }
     }
 
     /// Queues an overwrite of the write that was `found`, and begins the batch if this is its first edit.

@@ -47,7 +47,9 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     with_view(doc, handle, &mut |view, out| {
-        view.items().into_iter().for_each(|(_, item)| out.data(&item.read()));
+        for (_, item) in view.items() {
+            out.data(&item.read());
+        }
         Ok(())
     })
 }
@@ -90,7 +92,10 @@ impl Doc {
         for step in self.handles.path(handle)? {
             // A field or a key comes into being by a write below it. An item does not, nor does a key of a whole map.
             let must_exist = matches!(step, Step::Item { .. }) || current.shape.of == Type::WholeMap;
-            let below = current.below(&step).or_else(|| current.empty_below(&step).filter(|_| !must_exist));
+            let below = match current.below(&step) {
+                None if !must_exist => current.empty_below(&step),
+                below => below,
+            };
             let Some(below) = below else { return Ok(None) };
             current = below;
         }
@@ -179,11 +184,15 @@ impl Doc {
             self.write_at_once(handle, patch, out)?;
         } else {
             out.u8(Planned::Entries as u8);
-            losses.iter().for_each(|loss| self.write_loss(loss, out));
+            for loss in losses.iter() {
+                self.write_loss(loss, out);
+            }
             let plan = Plan::new(patch, (wish != Wish::NewItem).then_some(scope), self.plans.len(), out)?;
             self.plans.extend(plan);
         }
-        pairings.iter().for_each(|pairing| out.pairing(pairing));
+        for pairing in pairings.iter() {
+            out.pairing(pairing);
+        }
         Ok(())
     }
 }
@@ -289,15 +298,17 @@ pub fn compare(data: &[u8]) -> Vec<u8> {
                 out.splices(&plain::splices_between(&old, &new))
             }
             (Snapshot::List(old, _), Snapshot::List(new, _)) => {
-                internal::sources(&old, &new).into_iter().for_each(|was| out.index(was))
+                for was in internal::sources(&old, &new) {
+                    out.index(was);
+                }
             }
             (Snapshot::List(numbers, _), _) => {
                 let number = |it: &Snapshot| {
                     if let Snapshot::Scalar(Value::Int(int)) = it { (*int).try_into().ok() } else { None }
                 };
-                internal::rising(&numbers.iter().map(number).collect::<Vec<_>>())
-                    .into_iter()
-                    .for_each(|stays| out.u8(stays.into()));
+                for stays in internal::rising(&numbers.iter().map(number).collect::<Vec<_>>()) {
+                    out.u8(stays.into());
+                }
             }
             _ => return Err(Code::BadValue),
         }

@@ -131,7 +131,9 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::LwwRegister(register)) => {
                 let value = register.get();
                 out.u32(usize::from(value.is_some()));
-                value.into_iter().for_each(|value| out.value(value));
+                if let Some(value) = value {
+                    out.value(value);
+                }
                 out.u8(u8::from(register.siblings().len() > 1));
             }
             Self::Leaf(Node::MvRegister(register)) => {
@@ -174,10 +176,16 @@ fn write_elements<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
     out.u8(u8::from(all_texts));
     out.u32(items.len());
     if all_texts {
-        texts.iter().for_each(|text| out.u32(text.len()));
-        texts.iter().for_each(|text| out.raw(text.as_bytes()));
+        for text in texts.iter() {
+            out.u32(text.len());
+        }
+        for text in texts.iter() {
+            out.raw(text.as_bytes());
+        }
     } else {
-        items.into_iter().for_each(|item| out.value(item));
+        for item in items {
+            out.value(item);
+        }
     }
 }
 

@@ -54,7 +54,9 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
                 RichQuestion::Changes => write_changes(all, u64::from_le_bytes(convert::array(payload)?), out),
                 RichQuestion::Table => write_table(all, text(id)?, out),
                 RichQuestion::FilledTables => {
-                    all.filled_tables().into_iter().for_each(|table| out.bytes(table.as_bytes()))
+                    for table in all.filled_tables() {
+                        out.bytes(table.as_bytes());
+                    }
                 }
                 RichQuestion::Attrs => out.value(&flow()?.attributes().into()),
                 RichQuestion::Anchor => {
@@ -181,9 +183,9 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
     let mut first_mark_by_address = BTreeMap::<usize, usize>::new();
     for (number, mark) in passage.marks.iter().enumerate() {
         let first = *first_mark_by_address.entry(core::ptr::from_ref(mark.value).addr()).or_insert(number);
-        [text.utf16_at(mark.range.start), text.utf16_at(mark.range.end), first]
-            .into_iter()
-            .for_each(|int| out.u32(int));
+        for int in [text.utf16_at(mark.range.start), text.utf16_at(mark.range.end), first] {
+            out.u32(int);
+        }
         if first == number {
             out.bytes(mark.key.as_bytes());
             out.value(mark.value);
@@ -227,7 +229,9 @@ fn write_table(all: &RichText, id: &str, out: &mut Out) {
     let table = all.table(id);
     let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {
         out.u32(table.tracks(axis).len());
-        table.tracks(axis).iter().for_each(|track| out.bytes(track.as_bytes()));
+        for track in table.tracks(axis).iter() {
+            out.bytes(track.as_bytes());
+        }
         table.tracks(axis).len()
     });
     for cell in 0..height * width {

@@ -345,7 +345,9 @@ impl Stored {
         if is_first {
             self.checkpoints.drop_confirmed(&self.acks);
             self.checkpoints.fold(&mut |row| rows.put_unsent(row));
-            self.acks.iter().for_each(|(writer, acked)| rows.put_ack(writer, u64::MAX, acked));
+            for (writer, acked) in self.acks.iter() {
+                rows.put_ack(writer, u64::MAX, acked);
+            }
         }
 
         rows.end();
@@ -570,7 +572,9 @@ pub(crate) fn write(
     }
 
     if let Some(Stage::Put(staged)) = &batch.stage {
-        staged.iter().for_each(|(_, entries)| rows.put_aside(&DotSet::new(), entries));
+        for (_, entries) in staged.iter() {
+            rows.put_aside(&DotSet::new(), entries);
+        }
     }
 
     // Store which dots are causes of others only once there are many, so that the next opening finds a small frontier.

@@ -55,7 +55,11 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
             let Some(tree) = doc.tree(handle)? else { return Ok(()) };
             match (TreeQuestion::of(question).ok_or(Code::Schema)?, parent_of(about)?) {
                 (TreeQuestion::Count, parent) => out.u32(tree.child_count(parent)),
-                (TreeQuestion::Children, parent) => tree.children(parent).for_each(|node| out.dot(node)),
+                (TreeQuestion::Children, parent) => {
+                    for node in tree.children(parent) {
+                        out.dot(node);
+                    }
+                }
                 (TreeQuestion::Descendants, parent) => {
                     for (node, depth) in tree.descendants(parent) {
                         out.dot(node);
@@ -64,7 +68,9 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
                 }
                 (TreeQuestion::Place, Parent::Node(node)) => {
                     write_parent(tree.parent(node), out);
-                    tree.position(node).into_iter().for_each(|index| out.u32(index));
+                    if let Some(index) = tree.position(node) {
+                        out.u32(index);
+                    }
                 }
                 (TreeQuestion::Top, Parent::Node(node)) => write_parent(tree.top(node), out),
                 _ => {}

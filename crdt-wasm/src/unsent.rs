@@ -116,7 +116,7 @@ impl Ledger {
 
         // The replica may move unsent edits only if none of them belongs to another tab.
         let owns_all = loaded.unsent().all(|unsent| is_own(&unsent.first));
-        let unsent: Vec<_> = loaded.unsent().filter(|_| owns_all).cloned().collect();
+        let unsent: Vec<_> = if owns_all { loaded.unsent().cloned().collect() } else { Vec::new() };
         // The next write to the store marks as left all checkpoints that the replica has not taken.
         self.own = loaded.unsent().map(name_of).collect();
         replica.guard_edits(unsent, is_shared);
@@ -146,7 +146,9 @@ impl Ledger {
                 }
             }
         }
-        self.leaving.drain(..).for_each(|name| put(Row::Left(name)));
+        for name in self.leaving.drain(..) {
+            put(Row::Left(name));
+        }
     }
 }
 

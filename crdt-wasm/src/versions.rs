@@ -105,7 +105,9 @@ pub fn archive_list(doc: u32, stored: &[u8]) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
     with_archive(doc, stored, &mut |_, archive, out| {
-        archive.view(id as u64).iter().for_each(|state| out.raw(&state.encode_checked()));
+        if let Some(state) = archive.view(id as u64) {
+            out.raw(&state.encode_checked());
+        }
         Ok(())
     })
 }
@@ -207,7 +209,9 @@ impl Doc {
             out.value(&version.name.clone().map_or(Value::Null, Value::Text));
             let users = authors.among(&version.summary.seen.difference(before));
             out.u32(users.len());
-            users.into_iter().for_each(|user| out.value(user));
+            for user in users {
+                out.value(user);
+            }
             before = &version.summary.seen;
         }
     }
@@ -223,7 +227,7 @@ impl Doc {
 
         // Open a batch unless one is open. `before` is the own counter at which it has begun.
         self.before = self.before.or(Some(self.own_last()));
-        let history = self.histories.get_mut(self.recording).filter(|_| is_recorded);
+        let history = if is_recorded { self.histories.get_mut(self.recording) } else { None };
         let (noted, changes, _) = self.replica.try_edit_changes(self.now, |root| match history {
             Some(history) => history.record(root, edit).transpose().map(Some),
             None => edit(root).map(|()| None),

@@ -116,7 +116,10 @@ impl Doc {
     /// it and the root.
     fn reach_lasting(&self, number: u32) -> Option<Reached<'_>> {
         // The numbers from `NEVER` on are those of temporary handles.
-        let handle = self.handles.get(number).ok().filter(|_| number < crate::table::NEVER)?;
+        if number >= crate::table::NEVER {
+            return None;
+        }
+        let handle = self.handles.get(number).ok()?;
         let HandleName::Field(name) = &handle.name else { return None };
         if handle.parent == ROOT {
             return Some(Reached { node: self.data().stored(name, handle.kind)?, depth: 1, has_marks: false });

@@ -11,7 +11,11 @@ pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(
     match *op {
         Op::Insert(key) => _ = map.insert_whole(key.clone()),
         Op::Remove(key, _) | Op::RemoveKind(key, _) => _ = map.remove_whole(key.clone()),
-        Op::Clear(_) => map.view().map_or_default(keys).into_iter().for_each(|key| _ = map.remove_whole(key)),
+        Op::Clear(_) => {
+            for key in map.view().map_or_default(keys) {
+                map.remove_whole(key);
+            }
+        }
         _ => return Err(Code::Schema),
     }
     Ok(())
@@ -20,7 +24,9 @@ pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(
 pub(crate) fn write_keys(map: &DocumentMap, out: &mut Out) {
     let keys = keys(map);
     out.u32(keys.len());
-    keys.iter().for_each(|key| out.value(key));
+    for key in keys.iter() {
+        out.value(key);
+    }
 }
 
 /// Returns the keys under which a map holds a whole item that is not removed.

@@ -46,7 +46,9 @@ impl Doc {
     /// Returns the dots that count against the window: this replica's own, and the earlier ones of this device.
     fn written(&self) -> DotSet {
         let mut own = self.replica.written();
-        self.window.iter().for_each(|window| _ = own.union_with(&window.earlier.intersection(self.replica.received())));
+        if let Some(window) = &self.window {
+            own.union_with(&window.earlier.intersection(self.replica.received()));
+        }
         own
     }
 

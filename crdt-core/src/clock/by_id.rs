@@ -198,7 +198,9 @@ impl<R> ById<R> {
     /// All rows, by id.
     pub(crate) fn sorted(&self) -> SmallVec<(ReplicaId, &R), 1> {
         let mut rows = SmallVec::with_capacity(self.rows.len());
-        self.iter().for_each(|row| rows.push(row));
+        for row in self.iter() {
+            rows.push(row);
+        }
         rows.order_by_key(|(id, _)| *id);
         rows
     }

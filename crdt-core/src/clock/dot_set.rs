@@ -270,7 +270,10 @@ impl DotSet {
     pub fn only_run(&self) -> Option<(ReplicaId, u64, u64)> {
         let mut rows = self.rows();
         let (replica, runs) = rows.next()?;
-        let run = runs.only().filter(|_| rows.next().is_none())?;
+        let run = runs.only()?;
+        if rows.next().is_some() {
+            return None;
+        }
         Some((replica, run.first, run.last))
     }
 

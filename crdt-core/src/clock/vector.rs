@@ -174,7 +174,9 @@ impl Eq for VersionVector {}
 impl Hash for VersionVector {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.entries.len().hash(state);
-        self.iter().for_each(|entry| entry.hash(state));
+        for entry in self.iter() {
+            entry.hash(state);
+        }
     }
 }
 

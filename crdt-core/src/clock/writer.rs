@@ -124,6 +124,7 @@ impl Writer {
 
     /// Marks all dots up to `last` as issued. The caller has previewed a run with `next_run`, and has used it this far.
     pub(crate) fn issue_up_to(&mut self, last: Dot) {
+        debug_assert_eq!(last.replica(), self.id);
         self.last = last.counter();
     }
 

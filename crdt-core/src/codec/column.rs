@@ -78,13 +78,23 @@ impl Encoder<'_> {
         let varints = width > 1 && (0..count).map(|at| varint_len(int(at))).sum::<usize>() < fixed;
         if varints {
             self.tag(ColumnTag::Unsigned);
-            (0..count).for_each(|at| self.varint(int(at)));
+            for at in 0..count {
+                self.varint(int(at));
+            }
         } else {
             self.tag(tag);
             self.out.reserve(fixed);
             match width {
-                8 => (0..count).for_each(|at| self.out.extend_from_slice(&int(at).to_le_bytes())),
-                width => (0..count).for_each(|at| self.out.extend_from_slice(&int(at).to_le_bytes()[..width])),
+                8 => {
+                    for at in 0..count {
+                        self.out.extend_from_slice(&int(at).to_le_bytes());
+                    }
+                }
+                width => {
+                    for at in 0..count {
+                        self.out.extend_from_slice(&int(at).to_le_bytes()[..width]);
+                    }
+                }
             }
         }
     }
@@ -112,10 +122,14 @@ impl Encoder<'_> {
             self.tag(alike);
             self.varint(len as u64);
             self.out.reserve(count * len);
-            (0..count).for_each(|at| self.raw(octets(at)));
+            for at in 0..count {
+                self.raw(octets(at));
+            }
         } else {
             self.tag(each);
-            (0..count).for_each(|at| self.bytes(octets(at)));
+            for at in 0..count {
+                self.bytes(octets(at));
+            }
         }
     }
 
@@ -136,7 +150,9 @@ impl Encoder<'_> {
             }
             Some(Value::Bool(_)) if values.iter().all(|value| matches!(value, Value::Bool(_))) => {
                 self.tag(ColumnTag::Bools);
-                values.iter().for_each(|value| self.byte(u8::from(**value == Value::Bool(true))));
+                for value in values.iter() {
+                    self.byte(u8::from(**value == Value::Bool(true)));
+                }
             }
             Some(Value::Float(_)) if values.iter().all(|value| matches!(value, Value::Float(_))) => {
                 self.tag(ColumnTag::Floats);
@@ -148,7 +164,9 @@ impl Encoder<'_> {
             }
             _ => {
                 self.tag(ColumnTag::Mixed);
-                values.iter().for_each(|value| self.value(value));
+                for value in values.iter() {
+                    self.value(value);
+                }
             }
         }
     }
@@ -181,7 +199,9 @@ impl Encoder<'_> {
             Value::List(items) => {
                 self.byte(8);
                 self.varint(items.len() as u64);
-                items.iter().for_each(|item| self.value(item));
+                for item in items.iter() {
+                    self.value(item);
+                }
             }
             Value::Record(fields) => {
                 self.byte(9);

@@ -91,7 +91,9 @@ impl Ids {
         let at = self.ids.len() as u32;
         if let Index::Ascending = self.index {
             let mut index = ById::default();
-            self.ids.iter().zip(0..).for_each(|(id, at)| *index.entry(*id) = at);
+            for (id, at) in self.ids.iter().zip(0..) {
+                *index.entry(*id) = at;
+            }
             self.index = Index::Keyed(index);
         }
 

@@ -41,6 +41,7 @@ impl Encoder<'_> {
         let mut bits = 0u128;
         let mut filled = 0;
         for int in ints {
+            debug_assert!((int - frame.base).bit_width() as usize <= frame.width, "the frame is of other integers");
             bits |= u128::from(int - frame.base) << filled;
             filled += frame.width;
             while filled >= 8 {

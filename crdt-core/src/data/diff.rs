@@ -52,7 +52,9 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     // List the changes of both sides as (start, end, side, new text), in the order of the base.
     let mut changes = Vec::new();
     for (nth, side) in [theirs, mine].into_iter().enumerate() {
-        hunks([base, side]).into_iter().for_each(|[gone, come]| changes.push((gone.start, gone.end, nth, &side[come])));
+        for [gone, come] in hunks([base, side]) {
+            changes.push((gone.start, gone.end, nth, &side[come]));
+        }
     }
     changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
 

@@ -48,7 +48,10 @@ impl Elements {
 
     /// Returns a value in the spelling of the type, or `None` if it does not fit.
     pub(crate) fn convert(self, value: &Value) -> Option<Cow<'_, Value>> {
-        self.0.filter(|_| !self.is_any()).map_or(Some(Cow::Borrowed(value)), |convert| convert(value).map(Cow::Owned))
+        match self.0 {
+            Some(convert) if !self.is_any() => convert(value).map(Cow::Owned),
+            _ => Some(Cow::Borrowed(value)),
+        }
     }
 
     /// Returns the data of one value in the spelling of the type. Data that is absent or does not fit stays as it is.

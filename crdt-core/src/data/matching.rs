@@ -87,7 +87,9 @@ impl<'a> Matching<'a> {
             let ids = matching.unpaired_tokens(&|item| id_of(item, key).map(print));
             matching.pair_equal(&ids);
             for (side, ids) in ids.iter().enumerate() {
-                ids.iter().for_each(|(_, at)| matching.is_done[side][*at] = true);
+                for (_, at) in ids.iter() {
+                    matching.is_done[side][*at] = true;
+                }
                 matching.has_ids |= !ids.is_empty();
             }
         }
@@ -203,7 +205,9 @@ impl<'a> Matching<'a> {
 
         // Pair the common start.
         let prefix = tokens[OLD].iter().zip(&tokens[NEW]).take_while(|(old, new)| old.0 == new.0);
-        prefix.for_each(|(old, new)| self.pair(old.1, new.1));
+        for (old, new) in prefix {
+            self.pair(old.1, new.1);
+        }
 
         // Pair the common end. If the list has kept its length, pair the items that have kept their index instead.
         let keeps_length = self.before.len() == self.after.len();
@@ -217,7 +221,9 @@ impl<'a> Matching<'a> {
 
         // Pair the items that have kept their order.
         let [old, new] = unpaired(self);
-        align(&old, &new).into_iter().for_each(|(was, is)| self.pair(was, is));
+        for (was, is) in align(&old, &new) {
+            self.pair(was, is);
+        }
 
         // The rest has moved. Each takes the first equal old item that is still free. Those are taken in order, so a
         // binary search finds it.
@@ -297,7 +303,10 @@ impl<'a> Matching<'a> {
         let mut gaps = Vec::new();
         let mut start = [0, 0];
         for (is, stays) in rising(&sources).into_iter().enumerate() {
-            let Some(was) = sources[is].filter(|_| stays) else { continue };
+            if !stays {
+                continue;
+            }
+            let Some(was) = sources[is] else { continue };
             if was > start[OLD] && is > start[NEW] {
                 gaps.push(
                     [OLD, NEW]
@@ -431,10 +440,14 @@ pub(crate) fn mix(one: u64, other: u64) -> u64 {
 fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
     match data {
         Snapshot::Map(entries) => {
-            entries.iter().for_each(|(key, data)| add_leaves(data, (mix(path, hash::of(0, key)), item), leaves));
+            for (key, data) in entries.iter() {
+                add_leaves(data, (mix(path, hash::of(0, key)), item), leaves);
+            }
         }
         Snapshot::List(items, _) => {
-            items.iter().zip(0..).for_each(|(data, nth)| add_leaves(data, (mix(path, nth), item), leaves))
+            for (data, nth) in items.iter().zip(0..) {
+                add_leaves(data, (mix(path, nth), item), leaves);
+            }
         }
         Snapshot::Foreign(_, blocks) => add_leaves(blocks, (path, item), leaves),
         leaf if is_telling(leaf) => leaves.push((mix(path, print(leaf)) << 1 | u64::from(!is_numeric(leaf)), item)),

@@ -117,9 +117,15 @@ impl Strings {
 fn visit_strings(data: &Snapshot, path: u64, each: &mut dyn FnMut(u64, &str)) {
     match data {
         Snapshot::Map(entries) => {
-            entries.iter().for_each(|(key, data)| visit_strings(data, mix(path, hash::of(0, key)), each))
+            for (key, data) in entries.iter() {
+                visit_strings(data, mix(path, hash::of(0, key)), each);
+            }
         }
-        Snapshot::List(items, _) => items.iter().for_each(|item| visit_strings(item, mix(path, 0), each)),
+        Snapshot::List(items, _) => {
+            for item in items.iter() {
+                visit_strings(item, mix(path, 0), each);
+            }
+        }
         Snapshot::Scalar(Value::Text(text)) if path != 0 => each(path, text),
         _ => {}
     }

@@ -171,7 +171,9 @@ pub(crate) fn name_of(key: &Value) -> Option<String> {
 pub fn spell_id(id: Dot) -> String {
     let mut text = String::new();
     let writer = u128::from_be_bytes(id.replica().to_bytes());
-    (0..32).rev().for_each(|digit| text.extend(char::from_digit((writer >> (4 * digit)) as u32 & 15, 16)));
+    for digit in (0..32).rev() {
+        text.extend(char::from_digit((writer >> (4 * digit)) as u32 & 15, 16));
+    }
     _ = write!(text, ":{}", id.counter());
     text
 }

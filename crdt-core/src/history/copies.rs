@@ -30,7 +30,9 @@ impl Copies {
     pub(super) fn note(&mut self, originals: DotRun, copy: Dot) {
         let distance = copy.counter() as i64 - originals.first().counter() as i64;
         self.originals.insert_dots(originals);
-        originals.iter().for_each(|dot| self.distances.graft(dot, distance));
+        for dot in originals.iter() {
+            self.distances.graft(dot, distance);
+        }
         self.writer = Some(copy.replica());
     }
 
@@ -85,7 +87,9 @@ impl Copies {
     /// Returns the number of sets of dots that it has examined, as a measure of its cost.
     pub(super) fn follow_in<S: DotStore>(&self, undo_entry: &mut UndoEntry<S>) -> usize {
         self.follow(&mut undo_entry.added);
-        undo_entry.guards.iter_mut().for_each(|guard| self.follow(&mut guard.rivals));
+        for guard in undo_entry.guards.iter_mut() {
+            self.follow(&mut guard.rivals);
+        }
         1 + undo_entry.guards.len()
     }
 }

@@ -52,7 +52,7 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut replacements = Vec::new();
         let mut written = DotSet::new();
         for (guard, old) in undo_entry.guards.iter().flat_map(|guard| guard.dots.iter().map(move |old| (guard, old))) {
-            let new = first_of(&guard.rivals).filter(|_| guard.rivals.len() == 1)?;
+            let new = guard.only_rival()?;
             let mut before = self.removed.get(old)?;
             let mut after = whole(self.root).entry(new)?;
             Untimed.ask::<S>(&mut before, None, None);

@@ -170,7 +170,9 @@ impl<'a, Op> View<'a, Op> {
         let cover = |(one, covered_by): &(Occurrence<'a, Op>, EventSet)| {
             let mut covered_by = covered_by.clone();
             // One that is covered itself counts, too: an event may have seen it, and not what covers it.
-            others.iter_all().filter(|other| other.saw(one)).for_each(|other| covered_by.insert(other.id));
+            for other in others.iter_all().filter(|other| other.saw(one)) {
+                covered_by.insert(other.id);
+            }
             (*one, covered_by)
         };
         View { occurrences: self.occurrences.iter().map(cover).collect() }

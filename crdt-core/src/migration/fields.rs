@@ -86,7 +86,11 @@ fn filled_fields<S: DotStore>(held: &Indexed<S>, is_selected: &dyn Fn(Migration)
     let mut results = DotSet::new();
     let is_result =
         |writer| matches!(Migration::of_writer(writer), Some((migration, Part::Result)) if is_selected(migration));
-    live.rows().filter(|row| is_result(row.0)).for_each(|(writer, _)| insert_dots_of(writer, &live, &mut results));
+    for (writer, _) in live.rows() {
+        if is_result(writer) {
+            insert_dots_of(writer, &live, &mut results);
+        }
+    }
     let mut fields = fields_of(held, &results);
 
     // Only the provenances know the fields in which users have replaced all entries of a result.

@@ -429,7 +429,9 @@ impl Migrator {
         let has_insertions = !old_dots(state, &fresh, self.migration, self.old.as_ref()).is_empty();
         if cache.shape.is_none() || has_insertions || has_removals && cache.is_touched {
             let mut dots = DotSet::new();
-            self.old.iter().for_each(|shape| add_dots_in_shape(state, shape, &mut dots));
+            if let Some(shape) = &self.old {
+                add_dots_in_shape(state, shape, &mut dots);
+            }
             cache.digest = dots.digest();
         }
         cache.shape.clone_from(&self.old);

@@ -48,7 +48,11 @@ impl Snapshot {
             match data {
                 Snapshot::Absent => *data = Value::Null.into(),
                 Snapshot::List(items, _) => items.iter_mut().for_each(fill),
-                Snapshot::Map(entries) => entries.iter_mut().for_each(|(_, data)| fill(data)),
+                Snapshot::Map(entries) => {
+                    for (_, data) in entries.iter_mut() {
+                        fill(data);
+                    }
+                }
                 _ => {}
             }
         }
@@ -145,13 +149,21 @@ impl KnownFields {
     fn add(&mut self, marked: &Value) {
         match marked {
             Value::Record(fields) if fields.get(STRUCT).is_some() => {
-                fields.iter().for_each(|(name, value)| self.fields.entry(name.as_str().into()).or_default().add(value));
+                for (name, value) in fields.iter() {
+                    self.fields.entry(name.as_str().into()).or_default().add(value);
+                }
             }
             Value::Record(map) => {
                 let values = self.values.get_or_insert_default();
-                map.iter().for_each(|(_, value)| values.add(value));
+                for (_, value) in map.iter() {
+                    values.add(value);
+                }
             }
-            Value::List(items) => items.iter().for_each(|item| self.items.get_or_insert_default().add(item)),
+            Value::List(items) => {
+                for item in items.iter() {
+                    self.items.get_or_insert_default().add(item);
+                }
+            }
             _ => {}
         }
     }
@@ -161,11 +173,19 @@ impl KnownFields {
         // A map whose keys are no strings is a list of pairs.
         let values = self.values.as_ref().or_else(|| self.items.as_ref()?.items.as_ref());
         match (data, values, &self.items) {
-            (Snapshot::Map(entries), Some(values), _) => entries.iter_mut().for_each(|(_, data)| values.trim(data)),
+            (Snapshot::Map(entries), Some(values), _) => {
+                for (_, data) in entries.iter_mut() {
+                    values.trim(data);
+                }
+            }
             (Snapshot::Map(entries), ..) if !self.fields.is_empty() => {
                 entries.retain_mut(|(name, data)| self.fields.get(name).map(|field| field.trim(data)).is_some());
             }
-            (Snapshot::List(all, _), _, Some(items)) => all.iter_mut().for_each(|item| items.trim(item)),
+            (Snapshot::List(all, _), _, Some(items)) => {
+                for item in all.iter_mut() {
+                    items.trim(item);
+                }
+            }
             _ => {}
         }
     }

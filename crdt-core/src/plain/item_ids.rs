@@ -25,15 +25,20 @@ impl Snapshot {
         fn offer(data: &mut Snapshot, id: Option<Dot>) {
             match data {
                 Snapshot::List(items, ids) => {
-                    items.iter_mut().enumerate().for_each(|(at, item)| offer(item, ids.get(at).copied()));
+                    for (at, item) in items.iter_mut().enumerate() {
+                        offer(item, ids.get(at).copied());
+                    }
                 }
                 Snapshot::Map(entries) => {
-                    entries.iter_mut().for_each(|(_, data)| offer(data, None));
+                    for (_, data) in entries.iter_mut() {
+                        offer(data, None);
+                    }
 
+                    let Some(id) = id else { return };
                     // A map with other keys than strings cannot be a struct.
-                    let Some(id) = id.filter(|_| entries.iter().all(|(key, _)| matches!(key, Value::Text(_)))) else {
+                    if !entries.iter().all(|(key, _)| matches!(key, Value::Text(_))) {
                         return;
-                    };
+                    }
                     let key = Value::from(OFFERED_ID);
                     let at = entries.partition_point(|entry| entry.0 < key);
                     entries.insert(at, (key, Snapshot::Scalar(spell_id(id).into())));
@@ -59,7 +64,9 @@ impl Snapshot {
                 None
             }
             Self::Map(entries) => {
-                entries.iter_mut().for_each(|(_, data)| _ = data.lift_ids());
+                for (_, data) in entries.iter_mut() {
+                    data.lift_ids();
+                }
 
                 // A field that holds no valid id stays as ordinary data.
                 let at = entries.iter().position(|(key, _)| matches!(key, Value::Text(name) if name == ITEM_ID))?;

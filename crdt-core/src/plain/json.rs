@@ -120,7 +120,8 @@ impl Snapshot {
         let inner = |name: &str, json| {
             let step =
                 if shape.kind() == Some(Kind::Record) { Step::Field(name.into()) } else { Step::Key(Value::Null) };
-            Self::from_json(json, shape.below(&step).filter(|_| !is_tree || name == "data").unwrap_or(shape))
+            let below = if is_tree && name != "data" { None } else { shape.below(&step) };
+            Self::from_json(json, below.unwrap_or(shape))
         };
 
         // A key of a Rust type that is no string is spelled as JSON.

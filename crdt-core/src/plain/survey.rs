@@ -31,7 +31,7 @@ impl Survey {
     /// The kind of the data, if all of it has another type.
     #[must_use]
     pub fn mismatch(self) -> Option<Kind> {
-        self.other.filter(|_| !self.fits)
+        if self.fits { None } else { self.other }
     }
 
     fn of_other(kind: Kind) -> Self {

@@ -481,7 +481,9 @@ impl<S: DotStore> Causal<S> {
     /// dots.
     fn merge_dots(&mut self, gone: &[DotRun], own: &DotSet, retired: &DotSet) -> bool {
         // After the entries, so that a key whose value is replaced does not vanish and come back.
-        gone.iter().for_each(|dots| self.held.take_out_run(*dots));
+        for dots in gone.iter() {
+            self.held.take_out_run(*dots);
+        }
         self.held.tidy();
         self.seen.union_with(own) | self.seen.union_with(retired) | !gone.is_empty()
     }

@@ -65,7 +65,11 @@ impl<S: DotStore> Entries<S> {
     /// Visits dots that share a place, each run with the entry of its first dot.
     pub(crate) fn for_each_run(&self, mut visit: impl FnMut(DotRun, &S::Entry)) {
         match self {
-            Entries::Few(row) => row.iter().for_each(|(dot, entry)| visit((*dot).into(), entry)),
+            Entries::Few(row) => {
+                for (dot, entry) in row.iter() {
+                    visit((*dot).into(), entry);
+                }
+            }
             Entries::Many(held) => held.live.unseen_by(&DotSet::new(), |dots, place| {
                 visit(dots, &held.store.entry(dots.first(), place));
             }),
@@ -140,7 +144,9 @@ impl<S: DotStore> Entries<S> {
     pub(crate) fn many(&mut self, seed: u64) -> &mut Indexed<S> {
         if let Entries::Few(row) = self {
             let mut held = Indexed::with_seed(seed);
-            row.drain(..).for_each(|(dot, entry)| held.put_in(dot, entry));
+            for (dot, entry) in row.drain(..) {
+                held.put_in(dot, entry);
+            }
             *self = Entries::Many(Box::new(held));
         }
         match self {
@@ -201,7 +207,9 @@ impl<S: DotStore> Entries<S> {
                 }
             }
             Entries::Many(held) => {
-                dots.iter().for_each(|dots| held.take_out_run(*dots));
+                for dots in dots.iter() {
+                    held.take_out_run(*dots);
+                }
                 held.tidy();
             }
         }

@@ -247,8 +247,9 @@ impl<P: Place> Places<P> {
         Ok(())
     }
 
-    /// Gives one place to the bits from `first` to `last`, none of which is set. The form must be stretches.
+    /// Gives one place to the bits from `first` to `last`, none of which is set.
     fn insert_stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
+        debug_assert!(matches!(self, Places::Stretches(_)));
         let Places::Stretches(stretches) = self else { return };
 
         // The stretches `from..to` begin within the new one, and are replaced.
@@ -770,7 +771,10 @@ impl<P: Place> Live<P> {
         for (replica, pages) in self.rows.iter() {
             let seen = seen.row(replica);
             // Nothing is unseen before the first gap.
-            let skipped = seen.filter(|_| turned != 0).map_or(0, Runs::prefix);
+            let skipped = match seen {
+                Some(runs) if turned != 0 => runs.prefix(),
+                _ => 0,
+            };
             let (Ok(from) | Err(from)) = pages.position(skipped / PAGE);
             let wanted = |page: &Page<P>| {
                 let seen = seen.map_or([0; WORDS], |runs| mask(runs, page.number));

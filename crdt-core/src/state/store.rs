@@ -195,7 +195,9 @@ pub trait DotStore: Default + Clone + 'static {
 
     /// Removes the entries of dots that share one place.
     fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {
-        dots.iter().for_each(|dot| self.prune(dot, place));
+        for dot in dots.iter() {
+            self.prune(dot, place);
+        }
     }
 
     /// Removes the entries of dots that share one place, as if they had never been there: the edit that wrote them has

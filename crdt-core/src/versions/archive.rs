@@ -207,7 +207,9 @@ impl<S: DotStore> Pool<S> {
     /// Returns the dots of the entries that any of its versions holds.
     pub(super) fn used(&self) -> DotSet {
         let mut used = DotSet::new();
-        self.versions.iter().for_each(|version| _ = used.union_with(&version.summary.live));
+        for version in self.versions.iter() {
+            used.union_with(&version.summary.live);
+        }
         used
     }
 

@@ -49,7 +49,9 @@ impl<T: Element> Authors<T> {
     pub fn new(users: &GSet<T>) -> Self {
         let mut claims = Vec::new();
         users.visit(&mut |dots, place| {
-            dots.iter().for_each(|dot| claims.push((dot, somebody(users.entry(dot, &place)))))
+            for dot in dots.iter() {
+                claims.push((dot, somebody(users.entry(dot, &place))));
+            }
         });
         claims.order_by_key(|(dot, _)| *dot);
         Self { claims }

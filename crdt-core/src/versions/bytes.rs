@@ -35,7 +35,9 @@ impl<S: DotStore> Archive<S> {
                 to.varint(*id);
                 to.varint(*time_ms);
                 to.byte(name.is_some().into());
-                name.iter().for_each(|name| to.bytes(name.as_bytes()));
+                if let Some(name) = name {
+                    to.bytes(name.as_bytes());
+                }
                 to.bytes(&summary.encode());
             }
         }

@@ -74,7 +74,9 @@ impl<S: DotStore> Archive<S> {
             unknown.union_with(&pool.entries.seen.difference(&state.seen));
             count += pool.erase(&unknown);
             // A fork would otherwise say that they were removed.
-            pool.versions.iter_mut().for_each(|version| version.summary.seen.subtract(&unknown));
+            for version in pool.versions.iter_mut() {
+                version.summary.seen.subtract(&unknown);
+            }
         }
         count
     }
@@ -83,7 +85,9 @@ impl<S: DotStore> Archive<S> {
 impl<S: DotStore> Pool<S> {
     /// Removes the entries of some dots from all versions of this pool, and returns their number.
     fn erase(&mut self, dots: &DotSet) -> u64 {
-        self.versions.iter_mut().for_each(|version| version.summary.live.subtract(dots));
+        for version in self.versions.iter_mut() {
+            version.summary.live.subtract(dots);
+        }
         self.drop_unused();
         dots.len()
     }

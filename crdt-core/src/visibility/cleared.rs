@@ -133,7 +133,7 @@ impl<S: DotStore> Merged<'_, S> {
         let sender_missed_place = (self.sender.seen.as_ref())
             .is_none_or(|seen| seen.is_disjoint(at_place) && local_remover.is_none_or(|dot| !seen.contains(dot)));
         let has_lost = sender_missed_place && at_place.is_disjoint(self.fresh) && self.sender.retired.contains(removed);
-        self.remover.filter(|_| has_lost)
+        if has_lost { self.remover } else { None }
     }
 }
 
@@ -191,7 +191,10 @@ impl ConflictWatch {
         }
 
         // The writer's next delta may write at a place that this one has only emptied.
-        if let Some(writer) = writer.filter(|_| is_single_writer && !emptied.is_empty()) {
+        if let Some(writer) = writer
+            && is_single_writer
+            && !emptied.is_empty()
+        {
             removals.emptied.push((writer, emptied));
         }
         self.removals = removals;

@@ -88,7 +88,7 @@ impl<S: DotStore> HiddenEntries<S> {
         // A lost move stays: it is no content, and a node may need it again. Only moves and the styles of a rich text
         // have `values`.
         let is_move = visibility.values.is_some() && at.kind != Kind::RichText;
-        let hidden = visibility.hidden.filter(|_| !is_move);
+        let hidden = if is_move { None } else { visibility.hidden };
 
         // A returned path leaves out the key or the element, which may itself be the secret.
         let ends_in_content = matches!(at.kind, Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet);
@@ -141,7 +141,9 @@ impl<S: DotStore> Edit<'_, S> {
     pub fn erase_hidden(&mut self, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
         let hidden = HiddenEntries::find(self.held(), shape, is_meant);
         hidden.retire(self);
-        runs_among(self.held(), &hidden.of_other_types).into_iter().for_each(|dots| self.retire_hidden(dots));
+        for dots in runs_among(self.held(), &hidden.of_other_types) {
+            self.retire_hidden(dots);
+        }
         hidden.unerased_fields
     }
 
@@ -207,7 +209,9 @@ impl<S: DotStore> Causal<S> {
             PackedArrays::Keep => Vec::new(),
             PackedArrays::Rewrite => core::mem::take(&mut hidden.packed_arrays),
         };
-        rewritten.iter().for_each(|(dots, _)| hidden.removable.push((None, *dots)));
+        for (dots, _) in rewritten.iter() {
+            hidden.removable.push((None, *dots));
+        }
 
         if !hidden.removable.is_empty() {
             // The writer id is derived from the data, so that equal states give equal copies, and different ones share
@@ -215,7 +219,9 @@ impl<S: DotStore> Causal<S> {
             let removed = DotSet::from_iter(hidden.removable.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
             copy.edit_root(&mut Writer::new(writer), &mut |root| {
-                rewritten.iter().for_each(|(_, entry)| root.put_copy(entry.clone()));
+                for (_, entry) in rewritten.iter() {
+                    root.put_copy(entry.clone());
+                }
                 hidden.retire(root);
             });
         }

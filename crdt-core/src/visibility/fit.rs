@@ -83,7 +83,9 @@ impl<S: DotStore> Located<S> {
             if run.len() == 1 || matches!(first.kind, Kind::Text | Kind::RichText | Kind::Counter) {
                 visit(first);
             } else {
-                run.iter().for_each(|dot| visit(Self::new(dot.into(), first_entry(held, dot.into()), shape)));
+                for dot in run.iter() {
+                    visit(Self::new(dot.into(), first_entry(held, dot.into()), shape));
+                }
             }
         }
     }

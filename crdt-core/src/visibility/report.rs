@@ -185,7 +185,7 @@ impl ConflictWatch {
 
             // The merge's writer is the remover only if the merge has removed something under this root.
             let mut context = part_of(removed, &dots_of(with_root(&removed_runs, &group[0].root)));
-            let remover = remover.filter(|_| !context.seen.is_empty());
+            let remover = if context.seen.is_empty() { None } else { remover };
             context.seen.extend(remover);
 
             // Edits in two values of one place cannot show together, so each value has a report of its own. Each round

@@ -199,7 +199,9 @@ impl<S: DotStore> Edit<'_, S> {
         let hidden = self.filter_by_visibility(shape, dots, &|visibility| {
             visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
         });
-        runs_among(self.held(), &hidden).into_iter().for_each(|dots| self.retire_hidden(dots));
+        for dots in runs_among(self.held(), &hidden) {
+            self.retire_hidden(dots);
+        }
     }
 
     /// Returns those of `dots` that have an entry in the state.

@@ -154,7 +154,9 @@ impl Batch {
 
     /// Makes the reports of all fills.
     pub(crate) fn expand_fills(&mut self) {
-        (0..self.fills.all.len()).for_each(|number| self.expand_fill(number));
+        for number in 0..self.fills.all.len() {
+            self.expand_fill(number);
+        }
     }
 
     /// Replaces a fill by its changes, at its original turn. Does nothing if it was expanded before.

@@ -69,7 +69,9 @@ impl BatchReport {
     pub(crate) fn write_sections(&self, handles: &Handles, out: &mut Out) {
         for changes in &self.sections {
             out.u32(changes.len());
-            changes.iter().for_each(|(_, change)| change::write_one(change, handles, out));
+            for (_, change) in changes.iter() {
+                change::write_one(change, handles, out);
+            }
         }
     }
 }

@@ -45,7 +45,12 @@ pub fn release(doc: u32, depth: u32) -> f64 {
 #[wasm_bindgen]
 pub fn roll_back(doc: u32, depth: u32) -> Vec<u8> {
     bytes(|out| {
-        with_overwrites(doc, |doc| Ok(doc.roll_back(depth as usize)?.into_iter().for_each(|last| out.count(last))))
+        with_overwrites(doc, |doc| {
+            for last in doc.roll_back(depth as usize)? {
+                out.count(last);
+            }
+            Ok(())
+        })
     })
 }
 

@@ -31,7 +31,9 @@ pub fn replica(doc: u32) -> Vec<u8> {
 pub fn id_after(doc: u32) -> Vec<u8> {
     bytes(|out| {
         let id = with(doc, |doc| Ok(crate::visits::id_after(doc.replica.received(), doc.replica.id())))?;
-        id.into_iter().for_each(|id| out.id(id));
+        if let Some(id) = id {
+            out.id(id);
+        }
         Ok(())
     })
 }

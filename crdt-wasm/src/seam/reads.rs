@@ -72,7 +72,12 @@ pub fn there(doc: u32, handle: u32) -> f64 {
 #[wasm_bindgen]
 pub fn item(doc: u32, handle: u32, index: u32) -> Vec<u8> {
     bytes(|out| {
-        with_overwrites(doc, |doc| Ok(doc.item_at(handle, index as usize)?.into_iter().for_each(|id| out.dot(id))))
+        with_overwrites(doc, |doc| {
+            if let Some(id) = doc.item_at(handle, index as usize)? {
+                out.dot(id);
+            }
+            Ok(())
+        })
     })
 }
 

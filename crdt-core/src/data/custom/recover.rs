@@ -152,12 +152,18 @@ fn is_similar(one: &str, other: &str) -> bool {
 /// Collects the *shape* of each record that lacks a field: the names of those that it has.
 fn collect_shapes<'v>(value: &'v Value, lacking: &str, shapes: &mut BTreeSet<Vec<&'v str>>) {
     match value {
-        Value::List(items) => items.iter().for_each(|item| collect_shapes(item, lacking, shapes)),
+        Value::List(items) => {
+            for item in items.iter() {
+                collect_shapes(item, lacking, shapes);
+            }
+        }
         Value::Record(fields) => {
             if fields.get(lacking).is_none() {
                 shapes.insert(fields.iter().map(|(name, _)| name.as_str()).collect());
             }
-            fields.iter().for_each(|(_, field)| collect_shapes(field, lacking, shapes));
+            for (_, field) in fields.iter() {
+                collect_shapes(field, lacking, shapes);
+            }
         }
         _ => {}
     }

@@ -27,9 +27,15 @@ impl<V: Enrolled + Removable> Enrolled for List<V> {
                     return V::perform(&mut list.at(index), inner);
                 }
             }
-            ListOp::Remove(item) => index(item).into_iter().for_each(|index| list.remove(index..=index)),
+            ListOp::Remove(item) => {
+                if let Some(index) = index(item) {
+                    list.remove(index..=index);
+                }
+            }
             ListOp::Move(item, place) => {
-                index(item).into_iter().for_each(|index| list.move_to(index, position(*place, items.len() - 1)));
+                if let Some(index) = index(item) {
+                    list.move_to(index, position(*place, items.len() - 1));
+                }
             }
         }
         Ok(())

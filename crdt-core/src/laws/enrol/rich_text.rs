@@ -19,7 +19,9 @@ fn write(flow: &mut FlowEdit<'_, '_>, op: &TextOp) {
     match op {
         TextOp::Insert(place, letters) => flow.insert(position(*place, now.len()), letters),
         TextOp::Remove(letters) => {
-            (0..now.len()).rev().filter(|at| letters.contains(now[*at])).for_each(|at| flow.remove(at..=at))
+            for at in (0..now.len()).rev().filter(|at| letters.contains(now[*at])) {
+                flow.remove(at..=at);
+            }
         }
     }
 }

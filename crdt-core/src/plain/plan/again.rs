@@ -83,7 +83,10 @@ impl View<'_> {
     /// `None`.
     pub(in crate::plain) fn place(self, step: &Step) -> Option<Self> {
         let may_be_gone = self.holds_values() || self.shape.of == Type::WholeMap || matches!(step, Step::Item { .. });
-        self.below(step).or_else(|| self.empty_below(step).filter(|_| !may_be_gone))
+        match self.below(step) {
+            None if !may_be_gone => self.empty_below(step),
+            below => below,
+        }
     }
 
     /// Returns true for JSON and for an `LwwMap`, whose children are written and deleted as values, and cannot be

@@ -37,7 +37,9 @@ pub(super) fn dots_below(now: View<'_>, step: &Step) -> DotSet {
     };
     let mut dots = DotSet::new();
     if let Some(slot) = slot {
-        slot.nodes().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
+        for node in slot.nodes() {
+            node.visit(&mut |run, _| _ = dots.insert_dots(run));
+        }
     }
     dots
 }

@@ -97,7 +97,10 @@ impl Planner {
     /// Plans a key that does not show in a map as a row. Returns false, and plans nothing, if it declines.
     pub fn add_key_row(&mut self, now: View<'_>, key: &Value, next: &Snapshot) -> bool {
         let is_map = matches!(now.shape.of, Type::WholeMap | Type::Of(Kind::OrMap | Kind::GMap));
-        let Some(tag) = self.tag_of(now.shape).filter(|_| is_map) else { return false };
+        if !is_map {
+            return false;
+        }
+        let Some(tag) = self.tag_of(now.shape) else { return false };
 
         // A removed key may have left entries behind. Only a single insertion clears those.
         let is_stored = match (now.stored, now.shape.marked_kind()) {
@@ -128,7 +131,8 @@ impl Planner {
         let place = Place::of(now, self.path_weight());
         let mut to = RowWriter::default();
         let is_written = !now.is_red && Body { planner: self, to: &mut to }.content(place, next).is_some();
-        match to.finish(Tag::MAP).filter(|_| is_written) {
+        let rows = if is_written { to.finish(Tag::MAP) } else { None };
+        match rows {
             Some(rows) if rows.count() == 0 => Ok(()),
             Some(rows) => self.push(now, Op::Fill(rows)),
             None => self.plan(now, &ABSENT, next),

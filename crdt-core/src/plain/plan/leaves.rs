@@ -154,9 +154,13 @@ impl Planner {
                 if items.len() > 1 {
                     hashes.push(exact_print(data));
                 }
-                items.iter().for_each(|item| add_lists(item, hashes));
+                for item in items.iter() {
+                    add_lists(item, hashes);
+                }
             }
-            data.entries().iter().for_each(|(_, inner)| add_lists(inner, hashes));
+            for (_, inner) in data.entries().iter() {
+                add_lists(inner, hashes);
+            }
         }
 
         if now.shape.contains(Kind::MvRegister) {

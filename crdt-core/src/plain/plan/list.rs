@@ -137,7 +137,9 @@ impl Planner {
     fn remove_items(&mut self, list: &Versions<'_>, sources: &[Option<usize>], positions: &mut Positions) -> Planned {
         let now = list.now;
         let mut is_kept = vec![false; list.base_items.len()];
-        sources.iter().flatten().for_each(|base_index| is_kept[*base_index] = true);
+        for base_index in sources.iter().flatten() {
+            is_kept[*base_index] = true;
+        }
 
         for (base_index, base) in list.base_items.iter().enumerate().filter(|(index, _)| !is_kept[*index]) {
             let Some(stored_index) = list.stored_indexes[base_index] else { continue };

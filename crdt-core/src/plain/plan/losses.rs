@@ -242,7 +242,11 @@ pub(super) fn blends_words(now: View<'_>, base: &Snapshot, next: &Snapshot) -> b
 fn append_letters(data: &Snapshot, text: &mut String) {
     match data {
         Snapshot::Foreign(_, blocks) => append_letters(blocks, text),
-        Snapshot::List(items, _) => items.iter().for_each(|item| append_letters(item, text)),
+        Snapshot::List(items, _) => {
+            for item in items.iter() {
+                append_letters(item, text);
+            }
+        }
         Snapshot::Map(_) => {
             if let Some(Snapshot::Scalar(Value::Text(letters))) = data.get("text") {
                 return text.push_str(letters);

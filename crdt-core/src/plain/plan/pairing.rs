@@ -69,7 +69,9 @@ impl Planner {
         sources: &mut [Option<usize>],
     ) {
         let mut is_taken = vec![false; base.len()];
-        sources.iter().flatten().for_each(|index| is_taken[*index] = true);
+        for index in sources.iter().flatten() {
+            is_taken[*index] = true;
+        }
 
         let mut own = Rows::default();
         for (index, (id, data)) in base.iter().enumerate() {

@@ -221,7 +221,9 @@ fn add_leaves(shape: &Shape, data: &Snapshot, path: u64, row: usize, leaves: &mu
         }
         Snapshot::List(items, _) => {
             let inner = if is_tree { shape } else { shape.item() };
-            items.iter().for_each(|item| add_leaves(inner, item, path, row, leaves));
+            for item in items.iter() {
+                add_leaves(inner, item, path, row, leaves);
+            }
         }
         leaf if is_telling(leaf) => leaves.push((mix(path, print(leaf)) << 1 | u64::from(!is_numeric(leaf)), row)),
         _ => {}
@@ -235,10 +237,16 @@ pub(super) fn letter_sum(data: &Snapshot) -> u64 {
     let mut add = |more: u64| sum = sum.wrapping_add(more);
     match data {
         Snapshot::Scalar(Value::Text(text)) => {
-            text.chars().filter(|it| !matches!(it, '\n' | '\u{fffc}')).for_each(|it| add(mix(0, it.into())));
+            for it in text.chars().filter(|it| !matches!(it, '\n' | '\u{fffc}')) {
+                add(mix(0, it.into()));
+            }
         }
         Snapshot::Foreign(_, blocks) => add(letter_sum(blocks)),
-        Snapshot::List(items, _) => items.iter().for_each(|item| add(letter_sum(item))),
+        Snapshot::List(items, _) => {
+            for item in items.iter() {
+                add(letter_sum(item));
+            }
+        }
         _ => {
             for part in ["text", "content", "rows", "cells", "blocks"] {
                 add(data.get(part).map_or(0, letter_sum));

@@ -97,9 +97,15 @@ impl Planner {
     fn note_rows_within(&mut self, data: &Snapshot) {
         match data {
             Snapshot::List(rows, ids) => {
-                rows.iter().enumerate().for_each(|(at, row)| self.note_added_row(row, ids.get(at).copied()));
+                for (at, row) in rows.iter().enumerate() {
+                    self.note_added_row(row, ids.get(at).copied());
+                }
             }
-            _ => data.entries().iter().for_each(|(_, data)| self.note_rows_within(data)),
+            _ => {
+                for (_, data) in data.entries().iter() {
+                    self.note_rows_within(data);
+                }
+            }
         }
     }
 }
@@ -127,7 +133,9 @@ pub(super) fn match_rows<'m>(
     let [unmatched_base, unmatched_next] = matching.unpaired();
     let sources = by_position(matching);
     let mut is_kept = vec![false; base_rows.len()];
-    sources.iter().flatten().for_each(|index| is_kept[*index] = true);
+    for index in sources.iter().flatten() {
+        is_kept[*index] = true;
+    }
 
     // If one of two equal neighbours is gone, nothing tells which.
     let is_removed_twin = |index: usize| {

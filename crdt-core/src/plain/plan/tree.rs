@@ -127,7 +127,7 @@ fn moved_since(tree: &DocumentTree, base: &[OutlineNode<'_>]) -> Vec<bool> {
     let mut was_moved = vec![false; base.len()];
     for OutlineNode { id: base_parent, children, .. } in base {
         // Compare the order of the children that still have this parent. `displaced` marks those that are out of order.
-        let index = |id: Dot| tree.position(id).filter(|_| tree.parent(id) == *base_parent);
+        let index = |id: Dot| if tree.parent(id) == *base_parent { tree.position(id) } else { None };
         let stored_indexes: Vec<_> = children.iter().map(|child| base[*child].node_id().and_then(index)).collect();
         for (child, is_displaced) in children.iter().zip(displaced(&stored_indexes)) {
             let parent = base[*child].node_id().and_then(|id| tree.parent(id));

@@ -64,13 +64,15 @@ impl Search {
         if dots.is_empty() {
             self.note_writer(None);
         }
-        dots.runs().for_each(|(replica, _, last)| self.note_writer(Dot::new(replica, last)));
+        for (replica, _, last) in dots.runs() {
+            self.note_writer(Dot::new(replica, last));
+        }
     }
 
     /// Searches the child of `now` at `step`, for which the base has `base`.
     pub(super) fn in_child(&mut self, now: View<'_>, step: &Step, base: &Snapshot) -> bool {
         // An empty field is compared too, because a flag that was switched off stores nothing.
-        let empty = || now.empty_below(step).filter(|_| matches!(step, Step::Field(_)));
+        let empty = || if matches!(step, Step::Field(_)) { now.empty_below(step) } else { None };
         let Some(there) = now.below(step).or_else(empty) else { return false };
 
         self.path.push(step.clone());

@@ -86,7 +86,9 @@ impl<S: DotStore> Entries<S> {
             Entries::Few(row) => {
                 let mut store = S::default();
                 store.reserve(row.len());
-                row.iter().for_each(|(dot, entry)| drop(store.graft(*dot, entry.clone())));
+                for (dot, entry) in row.iter() {
+                    store.graft(*dot, entry.clone());
+                }
                 write_root(&store, to);
             }
             Entries::Many(held) => write_root(&held.store, to),

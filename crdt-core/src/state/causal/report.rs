@@ -364,7 +364,9 @@ impl<S: DotStore> Reporter<S> {
 
                             // Earlier steps of the edit may have shifted the item. Log its present index, from which
                             // `correct_indexes` computes the original one.
-                            if let Some(index) = index.filter(|_| !self.list_steps.is_empty()) {
+                            if let Some(index) = index
+                                && !self.list_steps.is_empty()
+                            {
                                 self.list_steps.push((item, ListStep::Seen(ItemAt { index, item })));
                             }
                             item
@@ -570,7 +572,9 @@ impl<S: DotStore> Reporter<S> {
             let steps: Vec<_> = of_one_list.iter().map(|at| self.list_steps[*at].1).collect();
             originals.append(&mut compose::original_indexes(&steps));
         }
-        originals.into_iter().for_each(|ItemAt { index, item }| self.places[item].before = Observed::Index(index));
+        for ItemAt { index, item } in originals {
+            self.places[item].before = Observed::Index(index);
+        }
     }
 
     /// Ends the last step, reads all touched places again, and reports those that differ.

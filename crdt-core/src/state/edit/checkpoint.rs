@@ -176,7 +176,9 @@ impl<S: DotStore> Checkpoint<S> {
         let renaming = Renaming { first, len: dots.len(), to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
             let moves = rename::<S>(&mut entry, dot, &renaming, Some(&self.totals), Some(state));
-            S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;
+            if moves == Moves::Never || S::weigh(&entry, DEPTH_MAX).is_none() {
+                return None;
+            }
             delta.entries.put(renaming.of(dot).unwrap_or(dot), entry, seed);
         }
 
@@ -195,7 +197,9 @@ impl<S: DotStore> Checkpoint<S> {
         let mut forgotten = self.all_dots(state);
         let mut live = Vec::new();
         state.held.live.among(&forgotten, |dots, _| live.push(dots));
-        live.into_iter().for_each(|dots| state.held.take_back(dots));
+        for dots in live {
+            state.held.take_back(dots);
+        }
         state.forget_removed();
         forgotten.union_with(totals.own());
         state.seen.subtract(&forgotten);

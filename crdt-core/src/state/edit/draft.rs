@@ -129,7 +129,11 @@ impl<S: DotStore> Draft<S> {
         let held = &mut self.state.held;
         let seed = held.live.seed();
         match &delta.entries {
-            Entries::Few(entries) => entries.iter().for_each(|(dot, entry)| held.put_in(*dot, entry.clone())),
+            Entries::Few(entries) => {
+                for (dot, entry) in entries.iter() {
+                    held.put_in(*dot, entry.clone());
+                }
+            }
             Entries::Many(entries) => held.copy_unseen(entries, &DotSet::new()),
         }
         held.live.among(&delta.retired, |dots, place| self.taken.copy(dots, &held.store, place, seed));

@@ -37,6 +37,7 @@ impl<S: DotStore> Rollback<S> {
 impl<S: DotStore> Transaction<'_, S> {
     /// Like [`commit`](Self::commit), and returns what a later rollback needs.
     pub(crate) fn commit_with_rollback(mut self) -> Rollback<S> {
+        debug_assert!(self.refused.is_none(), "a refused edit is rolled back");
         let taken = self.taken.take().expect("only an undoable edit can be rolled back");
         Rollback { started_at: self.started_at, taken, replaced: core::mem::take(&mut self.replaced) }
     }

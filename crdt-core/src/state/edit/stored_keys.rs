@@ -53,7 +53,9 @@ fn put_with_stored_keys<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry)
     respelled.visit(&mut |dots, place| runs.push((dots, place)));
     runs.sort_by_key(|(dots, _)| dots.first());
     for (dots, place) in runs {
-        dots.iter().for_each(|dot| scope.put(respelled.entry(dot, &place)));
+        for dot in dots.iter() {
+            scope.put(respelled.entry(dot, &place));
+        }
     }
     Some(())
 }

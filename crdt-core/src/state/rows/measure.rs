@@ -162,7 +162,10 @@ impl Measure<'_> {
     /// Measures a tag and its body.
     fn tagged_body(&mut self, around: Around) -> Option<()> {
         // No document is this deep. The limit only protects the stack.
-        let tag = Tag(self.from.byte().ok().filter(|_| around.levels <= 2 * DEPTH_MAX)?);
+        if around.levels > 2 * DEPTH_MAX {
+            return None;
+        }
+        let tag = Tag(self.from.byte().ok()?);
         match tag.kind()? {
             _ if tag.is_json_value() => self.json_value(tag, around),
             // Each number takes one entry for its item, and one for the register in the map of that item.

@@ -120,8 +120,10 @@ impl Body<'_> {
     fn tagged_body(&mut self, start: usize, place: Place<'_>, data: &Snapshot) -> Option<()> {
         if !data.is_absent() {
             let shape = place.shape;
-            let tag =
-                self.planner.tag_of(shape).filter(|_| !shape.is_red && place.levels + shape.levels() <= DEPTH_MAX)?;
+            let tag = self.planner.tag_of(shape)?;
+            if shape.is_red || place.levels + shape.levels() > DEPTH_MAX {
+                return None;
+            }
             self.to.tag(tag);
             if self.body(tag.kind()?, place, data)? {
                 return Some(());
@@ -271,7 +273,9 @@ impl Body<'_> {
         elements.dedup();
 
         let start = self.to.len();
-        elements.into_iter().for_each(|element| self.to.value(element));
+        for element in elements {
+            self.to.value(element);
+        }
         self.end(start)
     }
 
