@@ -32,7 +32,7 @@ impl<S: DotStore> Causal<S> {
 
     /// Gives rights of the writer's replica to another one, in the counter that such an [entry](Self::rights_entry) names.
     /// This is the edit that [`grant`](crate::Edit::grant) makes. If there is no such counter here, nothing changes. The
-    /// finished delta is passed to `allow`, as in [`try_edit_if`](Self::try_edit_if).
+    /// finished delta is passed to `allow`, whose error undoes the edit.
     ///
     /// ```
     /// use crdt_core::types::counter::BoundedCounter;
