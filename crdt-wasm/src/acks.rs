@@ -118,7 +118,7 @@ impl Acks {
         // migrations. Any replica can make those again, so they count as confirmed.
         if self.unacked() > 0 && replica.readable().is_some() {
             let migrated = Migration::dots_among(replica.state().seen());
-            for writer in self.0.iter_mut() {
+            for writer in &mut self.0 {
                 writer.acked = writer.acked.max(migrated.last(writer.id));
             }
         }

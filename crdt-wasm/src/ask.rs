@@ -172,7 +172,7 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         | u8::from(achieved.linearizable) << 3);
     out.f64(since);
     out.u32(confirmers.len());
-    for id in confirmers.iter() {
+    for id in confirmers {
         out.id(*id);
     }
     if let Outcome::Rights { here, elsewhere } = outcome {

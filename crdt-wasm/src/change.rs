@@ -58,7 +58,7 @@ pub(crate) fn at(path: Path) -> Change {
 /// Encodes a count and then the changes.
 pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     out.u32(changes.len());
-    for change in changes.iter() {
+    for change in changes {
         write_one(change, handles, out);
     }
 }
@@ -124,7 +124,7 @@ fn write_observed(observed: &Observed, out: &mut Out) {
         Observed::Values(values) => {
             out.u8(Observation::Values as u8);
             out.u32(values.len());
-            for value in values.iter() {
+            for value in values {
                 out.value(value);
             }
         }

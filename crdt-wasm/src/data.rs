@@ -154,12 +154,12 @@ impl Out {
                 let is_packed = !ids.is_empty() && ids.iter().copied().eq((0..ids.len()).map(packed_id));
                 self.u8(if is_packed { Form::Packed } else { Form::List } as u8);
                 self.u32(items.len());
-                for item in items.iter() {
+                for item in items {
                     self.data(item);
                 }
                 if !is_packed {
                     self.u32(ids.len());
-                    for id in ids.iter() {
+                    for id in ids {
                         self.dot(*id);
                     }
                 }
@@ -178,7 +178,7 @@ impl Out {
 
     pub(crate) fn path(&mut self, path: &[Step]) {
         self.u8(path.len() as u8);
-        for step in path.iter() {
+        for step in path {
             write_step(step, self);
         }
     }
@@ -206,10 +206,10 @@ impl Out {
                 out.dot(*id);
             }
             out.u32(pairing.added.len());
-            for row in pairing.added.iter() {
+            for row in &pairing.added {
                 out.u32(*row);
             }
-            for id in pairing.others.iter() {
+            for id in &pairing.others {
                 out.dot(*id);
             }
         });

@@ -276,7 +276,7 @@ impl Fill {
             out.u8((end.json_dots - start.json_dots == end.dots - start.dots).into());
         }
         out.u32(4 * self.rows.items().len());
-        for dots in self.rows.items().iter() {
+        for dots in self.rows.items() {
             out.u32(*dots as usize);
         }
         out.set_len(description);

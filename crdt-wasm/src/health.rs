@@ -10,7 +10,7 @@ impl Doc {
         out.u8(u8::from(health.edits.is_ok() && !self.is_window_full()));
         out.count(health.violations.total());
         out.u32(health.linked.len());
-        for id in health.linked.iter() {
+        for id in &health.linked {
             out.id(*id);
         }
         if let Some(voters) = health.voters {

@@ -104,7 +104,7 @@ pub fn erase_hidden(doc: u32, handle: u32) -> Vec<u8> {
                 Ok(())
             })?;
             crate::change::write(&changes, &doc.handles, out);
-            for path in kept.iter() {
+            for path in &kept {
                 out.path(path);
             }
             Ok(())

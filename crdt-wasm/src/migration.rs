@@ -65,7 +65,7 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
                     out.raw(&written.encode());
                 }
                 MigrationQuery::Replaced => {
-                    for it in migrator.replaced(state).iter() {
+                    for it in &migrator.replaced(state) {
                         out.bytes(&it.encode());
                     }
                 }
@@ -114,7 +114,7 @@ pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8]) -> Vec<u8> {
                 known.push(read_migration(&mut from)?);
             }
             let lacked = Migration::fields_lacked(&doc.decode(version)?, doc.replica.state(), &shape, &known);
-            for path in lacked.iter() {
+            for path in &lacked {
                 out.path(path);
             }
             Ok(())

@@ -184,13 +184,13 @@ impl Doc {
             self.write_at_once(handle, patch, out)?;
         } else {
             out.u8(Planned::Entries as u8);
-            for loss in losses.iter() {
+            for loss in &losses {
                 self.write_loss(loss, out);
             }
             let plan = Plan::new(patch, (wish != Wish::NewItem).then_some(scope), self.plans.len(), out)?;
             self.plans.extend(plan);
         }
-        for pairing in pairings.iter() {
+        for pairing in &pairings {
             out.pairing(pairing);
         }
         Ok(())

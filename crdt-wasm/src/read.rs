@@ -176,10 +176,10 @@ fn write_elements<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
     out.u8(u8::from(all_texts));
     out.u32(items.len());
     if all_texts {
-        for text in texts.iter() {
+        for text in &texts {
             out.u32(text.len());
         }
-        for text in texts.iter() {
+        for text in &texts {
             out.raw(text.as_bytes());
         }
     } else {

@@ -229,7 +229,7 @@ fn write_table(all: &RichText, id: &str, out: &mut Out) {
     let table = all.table(id);
     let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {
         out.u32(table.tracks(axis).len());
-        for track in table.tracks(axis).iter() {
+        for track in table.tracks(axis) {
             out.bytes(track.as_bytes());
         }
         table.tracks(axis).len()

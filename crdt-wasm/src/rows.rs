@@ -572,7 +572,7 @@ pub(crate) fn write(
     }
 
     if let Some(Stage::Put(staged)) = &batch.stage {
-        for (_, entries) in staged.iter() {
+        for (_, entries) in staged {
             rows.put_aside(&DotSet::new(), entries);
         }
     }

@@ -24,7 +24,7 @@ pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(
 pub(crate) fn write_keys(map: &DocumentMap, out: &mut Out) {
     let keys = keys(map);
     out.u32(keys.len());
-    for key in keys.iter() {
+    for key in &keys {
         out.value(key);
     }
 }

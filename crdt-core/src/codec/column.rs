@@ -150,7 +150,7 @@ impl Encoder<'_> {
             }
             Some(Value::Bool(_)) if values.iter().all(|value| matches!(value, Value::Bool(_))) => {
                 self.tag(ColumnTag::Bools);
-                for value in values.iter() {
+                for value in values {
                     self.byte(u8::from(**value == Value::Bool(true)));
                 }
             }
@@ -164,7 +164,7 @@ impl Encoder<'_> {
             }
             _ => {
                 self.tag(ColumnTag::Mixed);
-                for value in values.iter() {
+                for value in values {
                     self.value(value);
                 }
             }
@@ -199,7 +199,7 @@ impl Encoder<'_> {
             Value::List(items) => {
                 self.byte(8);
                 self.varint(items.len() as u64);
-                for item in items.iter() {
+                for item in items {
                     self.value(item);
                 }
             }

@@ -87,7 +87,7 @@ impl<'a> Matching<'a> {
             let ids = matching.unpaired_tokens(&|item| id_of(item, key).map(print));
             matching.pair_equal(&ids);
             for (side, ids) in ids.iter().enumerate() {
-                for (_, at) in ids.iter() {
+                for (_, at) in ids {
                     matching.is_done[side][*at] = true;
                 }
                 matching.has_ids |= !ids.is_empty();
@@ -440,7 +440,7 @@ pub(crate) fn mix(one: u64, other: u64) -> u64 {
 fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
     match data {
         Snapshot::Map(entries) => {
-            for (key, data) in entries.iter() {
+            for (key, data) in entries {
                 add_leaves(data, (mix(path, hash::of(0, key)), item), leaves);
             }
         }

@@ -117,12 +117,12 @@ impl Strings {
 fn visit_strings(data: &Snapshot, path: u64, each: &mut dyn FnMut(u64, &str)) {
     match data {
         Snapshot::Map(entries) => {
-            for (key, data) in entries.iter() {
+            for (key, data) in entries {
                 visit_strings(data, mix(path, hash::of(0, key)), each);
             }
         }
         Snapshot::List(items, _) => {
-            for item in items.iter() {
+            for item in items {
                 visit_strings(item, mix(path, 0), each);
             }
         }

@@ -87,7 +87,7 @@ impl Copies {
     /// Returns the number of sets of dots that it has examined, as a measure of its cost.
     pub(super) fn follow_in<S: DotStore>(&self, undo_entry: &mut UndoEntry<S>) -> usize {
         self.follow(&mut undo_entry.added);
-        for guard in undo_entry.guards.iter_mut() {
+        for guard in &mut undo_entry.guards {
             self.follow(&mut guard.rivals);
         }
         1 + undo_entry.guards.len()

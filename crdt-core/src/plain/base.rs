@@ -160,7 +160,7 @@ impl KnownFields {
                 }
             }
             Value::List(items) => {
-                for item in items.iter() {
+                for item in items {
                     self.items.get_or_insert_default().add(item);
                 }
             }

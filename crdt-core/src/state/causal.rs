@@ -481,7 +481,7 @@ impl<S: DotStore> Causal<S> {
     /// dots.
     fn merge_dots(&mut self, gone: &[DotRun], own: &DotSet, retired: &DotSet) -> bool {
         // After the entries, so that a key whose value is replaced does not vanish and come back.
-        for dots in gone.iter() {
+        for dots in gone {
             self.held.take_out_run(*dots);
         }
         self.held.tidy();

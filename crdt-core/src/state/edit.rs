@@ -189,7 +189,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
 
     /// Removes the entries of these dots. Returns how many dots there are.
     pub(crate) fn retire_runs(&mut self, dots: &[DotRun]) -> usize {
-        for dots in dots.iter() {
+        for dots in dots {
             self.retire_run(*dots);
         }
         dots.iter().map(|dots| dots.len() as usize).sum()

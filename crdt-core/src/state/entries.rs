@@ -66,7 +66,7 @@ impl<S: DotStore> Entries<S> {
     pub(crate) fn for_each_run(&self, mut visit: impl FnMut(DotRun, &S::Entry)) {
         match self {
             Entries::Few(row) => {
-                for (dot, entry) in row.iter() {
+                for (dot, entry) in row {
                     visit((*dot).into(), entry);
                 }
             }
@@ -207,7 +207,7 @@ impl<S: DotStore> Entries<S> {
                 }
             }
             Entries::Many(held) => {
-                for dots in dots.iter() {
+                for dots in dots {
                     held.take_out_run(*dots);
                 }
                 held.tidy();

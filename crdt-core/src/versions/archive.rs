@@ -207,7 +207,7 @@ impl<S: DotStore> Pool<S> {
     /// Returns the dots of the entries that any of its versions holds.
     pub(super) fn used(&self) -> DotSet {
         let mut used = DotSet::new();
-        for version in self.versions.iter() {
+        for version in &self.versions {
             used.union_with(&version.summary.live);
         }
         used

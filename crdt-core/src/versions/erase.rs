@@ -74,7 +74,7 @@ impl<S: DotStore> Archive<S> {
             unknown.union_with(&pool.entries.seen.difference(&state.seen));
             count += pool.erase(&unknown);
             // A fork would otherwise say that they were removed.
-            for version in pool.versions.iter_mut() {
+            for version in &mut pool.versions {
                 version.summary.seen.subtract(&unknown);
             }
         }
@@ -85,7 +85,7 @@ impl<S: DotStore> Archive<S> {
 impl<S: DotStore> Pool<S> {
     /// Removes the entries of some dots from all versions of this pool, and returns their number.
     fn erase(&mut self, dots: &DotSet) -> u64 {
-        for version in self.versions.iter_mut() {
+        for version in &mut self.versions {
             version.summary.live.subtract(dots);
         }
         self.drop_unused();

@@ -209,7 +209,7 @@ impl<S: DotStore> Causal<S> {
             PackedArrays::Keep => Vec::new(),
             PackedArrays::Rewrite => core::mem::take(&mut hidden.packed_arrays),
         };
-        for (dots, _) in rewritten.iter() {
+        for (dots, _) in &rewritten {
             hidden.removable.push((None, *dots));
         }
 
@@ -219,7 +219,7 @@ impl<S: DotStore> Causal<S> {
             let removed = DotSet::from_iter(hidden.removable.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
             copy.edit_root(&mut Writer::new(writer), &mut |root| {
-                for (_, entry) in rewritten.iter() {
+                for (_, entry) in &rewritten {
                     root.put_copy(entry.clone());
                 }
                 hidden.retire(root);

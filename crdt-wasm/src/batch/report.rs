@@ -69,7 +69,7 @@ impl BatchReport {
     pub(crate) fn write_sections(&self, handles: &Handles, out: &mut Out) {
         for changes in &self.sections {
             out.u32(changes.len());
-            for (_, change) in changes.iter() {
+            for (_, change) in changes {
                 change::write_one(change, handles, out);
             }
         }

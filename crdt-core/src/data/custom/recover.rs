@@ -153,7 +153,7 @@ fn is_similar(one: &str, other: &str) -> bool {
 fn collect_shapes<'v>(value: &'v Value, lacking: &str, shapes: &mut BTreeSet<Vec<&'v str>>) {
     match value {
         Value::List(items) => {
-            for item in items.iter() {
+            for item in items {
                 collect_shapes(item, lacking, shapes);
             }
         }

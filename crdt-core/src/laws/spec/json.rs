@@ -227,13 +227,11 @@ impl Specification for WholeJsonValues {
 /// can tell only if somebody has created their container again at the same time. Then each choice allows one value.
 #[cfg(test)]
 #[derive(Debug)]
-#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
 pub(crate) struct SweptJson;
 
 /// The values that a reader may see. A state has one. Two of these are equal if they share a value.
 #[cfg(test)]
 #[derive(Debug)]
-#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
 pub(crate) struct AnyOf(pub(crate) Vec<BTreeMap<Vec<u8>, JsonValue>>);
 
 #[cfg(test)]

@@ -12,12 +12,10 @@ use std::prelude::rust_2024::*;
 /// The longest tuple shows. Each number is that of the greatest write by timestamp and writer, among those that nobody
 /// has replaced. A removal and a creation replace all that they saw.
 #[derive(Debug)]
-#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
 pub(crate) struct MergedTuple;
 
 /// Like [`MergedTuple`], but the tuple of the greatest creation shows, with only the writes that were made in it.
 #[derive(Debug)]
-#[expect(unreachable_pub, reason = "it stands in an impl of a public trait")]
 pub(crate) struct WholeTuple;
 
 /// A length, and in `WholeJson` the creation.

@@ -154,11 +154,11 @@ impl Planner {
                 if items.len() > 1 {
                     hashes.push(exact_print(data));
                 }
-                for item in items.iter() {
+                for item in items {
                     add_lists(item, hashes);
                 }
             }
-            for (_, inner) in data.entries().iter() {
+            for (_, inner) in data.entries() {
                 add_lists(inner, hashes);
             }
         }

@@ -243,7 +243,7 @@ fn append_letters(data: &Snapshot, text: &mut String) {
     match data {
         Snapshot::Foreign(_, blocks) => append_letters(blocks, text),
         Snapshot::List(items, _) => {
-            for item in items.iter() {
+            for item in items {
                 append_letters(item, text);
             }
         }

@@ -221,7 +221,7 @@ fn add_leaves(shape: &Shape, data: &Snapshot, path: u64, row: usize, leaves: &mu
         }
         Snapshot::List(items, _) => {
             let inner = if is_tree { shape } else { shape.item() };
-            for item in items.iter() {
+            for item in items {
                 add_leaves(inner, item, path, row, leaves);
             }
         }
@@ -243,7 +243,7 @@ pub(super) fn letter_sum(data: &Snapshot) -> u64 {
         }
         Snapshot::Foreign(_, blocks) => add(letter_sum(blocks)),
         Snapshot::List(items, _) => {
-            for item in items.iter() {
+            for item in items {
                 add(letter_sum(item));
             }
         }

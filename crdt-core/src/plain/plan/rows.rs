@@ -102,7 +102,7 @@ impl Planner {
                 }
             }
             _ => {
-                for (_, data) in data.entries().iter() {
+                for (_, data) in data.entries() {
                     self.note_rows_within(data);
                 }
             }

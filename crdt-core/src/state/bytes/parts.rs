@@ -86,7 +86,7 @@ impl<S: DotStore> Entries<S> {
             Entries::Few(row) => {
                 let mut store = S::default();
                 store.reserve(row.len());
-                for (dot, entry) in row.iter() {
+                for (dot, entry) in row {
                     store.graft(*dot, entry.clone());
                 }
                 write_root(&store, to);

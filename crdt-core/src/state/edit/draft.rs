@@ -130,7 +130,7 @@ impl<S: DotStore> Draft<S> {
         let seed = held.live.seed();
         match &delta.entries {
             Entries::Few(entries) => {
-                for (dot, entry) in entries.iter() {
+                for (dot, entry) in entries {
                     held.put_in(*dot, entry.clone());
                 }
             }
