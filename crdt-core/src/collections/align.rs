@@ -25,7 +25,9 @@ pub fn rising(numbers: &[Option<usize>]) -> Vec<bool> {
         }
     }
     let mut found = vec![false; numbers.len()];
-    core::iter::successors(ends.last().copied(), |at| before[*at]).for_each(|at| found[at] = true);
+    for at in core::iter::successors(ends.last().copied(), |at| before[*at]) {
+        found[at] = true;
+    }
     found
 }
 
@@ -80,7 +82,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     // far `old` and `new` are done, and the next anchor lies at `old_anchor` and `new_anchor`.
     let (mut x, mut y) = (0, 0);
     for (new_anchor, keeps_order) in rising(&anchors).into_iter().enumerate() {
-        let Some(old_anchor) = anchors[new_anchor].filter(|_| keeps_order) else { continue };
+        let (true, Some(old_anchor)) = (keeps_order, anchors[new_anchor]) else { continue };
         while x < old_anchor && y < new_anchor {
             let (old_done, new_done) = search(&old[x..old_anchor], &new[y..new_anchor], &mut pairs);
             x += old_done;
@@ -140,7 +142,9 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
     let start = pairs.len();
     for at in core::iter::successors(Some(best), |at| (*at > 0).then(|| ends[*at].previous)) {
         let End { x, y, equal, .. } = ends[at];
-        (1..=equal).for_each(|back| pairs.push((old[x - back].1, new[y - back].1)));
+        for back in 1..=equal {
+            pairs.push((old[x - back].1, new[y - back].1));
+        }
     }
 
     pairs[start..].reverse();

@@ -347,7 +347,9 @@ impl<T> Default for Ordered<T> {
 impl<T> FromIterator<T> for Ordered<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut ordered = Self::default();
-        items.into_iter().for_each(|item| ordered.push(item));
+        for item in items {
+            ordered.push(item);
+        }
         ordered
     }
 }

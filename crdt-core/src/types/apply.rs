@@ -89,7 +89,9 @@ leaves! {
     EwFlag |edit, at| { Op::Flag(true) => edit.enable(), Op::Flag(false) => edit.disable(), }
     DwFlag |edit, at| { Op::Flag(true) => edit.enable(), Op::Flag(false) => edit.disable(), }
     Text |edit, at| {
-        Op::Splice(all) => all.iter().for_each(|Splice { at, removed, text, .. }| edit.splice(at.len..at.len + removed.len, text)),
+        Op::Splice(all) => for Splice { at, removed, text, .. } in all.iter() {
+            edit.splice(at.len..at.len + removed.len, text);
+        },
     }
     LwwRegister<T> |edit, at| {
         Op::Write(Some(value)) => edit.write(at.stamp(), element::<T>(value)?),
@@ -314,7 +316,7 @@ impl<K: Name> Plain for Nodes<K> {
         }
 
         // At an item, the shape is already that of its data.
-        let marked_kind = at.shape.marked_kind().filter(|_| !at.is_at_item);
+        let marked_kind = if at.is_at_item { None } else { at.shape.marked_kind() };
         let Some((name, at)) = at.below() else {
             if let (Op::Insert(key), Some(kind)) = (at.op, marked_kind) {
                 edit.create_key(&element::<K>(key)?, kind);

@@ -52,7 +52,9 @@ impl<T> Siblings<T> {
     }
 
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        self.entries.iter().for_each(|(slot, (dot, _))| visit((*dot).into(), slot));
+        for (slot, (dot, _)) in self.entries.iter() {
+            visit((*dot).into(), slot);
+        }
     }
 
     /// Returns the entries in the order of their dots.

@@ -277,14 +277,30 @@ impl<'a> View<'a> {
         let mut steps = Vec::new();
         match self.stored {
             _ if self.shape.of == Type::Of(Kind::Record) => {
-                self.shape.fields.iter().for_each(|(name, _)| steps.push(Step::Field(name.clone())));
+                for (name, _) in self.shape.fields.iter() {
+                    steps.push(Step::Field(name.clone()));
+                }
             }
-            Stored::Record(record) => record.iter().for_each(|(name, _)| steps.push(Step::Field(name.clone()))),
+            Stored::Record(record) => {
+                for (name, _) in record.iter() {
+                    steps.push(Step::Field(name.clone()));
+                }
+            }
             Stored::Map(map) | Stored::Json(Shown::Object(Container { map: Some(map), .. })) => {
-                map.keys().for_each(|(key, _)| steps.push(Step::Key(key.clone())));
+                for (key, _) in map.keys() {
+                    steps.push(Step::Key(key.clone()));
+                }
             }
-            Stored::Leaf(Node::LwwMap(map)) => map.iter().for_each(|(key, _)| steps.push(Step::Key(key.clone()))),
-            _ => self.items().into_iter().for_each(|(id, _)| steps.push(item(id))),
+            Stored::Leaf(Node::LwwMap(map)) => {
+                for (key, _) in map.iter() {
+                    steps.push(Step::Key(key.clone()));
+                }
+            }
+            _ => {
+                for (id, _) in self.items() {
+                    steps.push(item(id));
+                }
+            }
         }
 
         steps.dedup();
@@ -321,8 +337,12 @@ impl<'a> View<'a> {
             (Stored::Record(_) | Stored::Map(_) | Stored::Json(_) | Stored::Leaf(Node::LwwMap(_)), _)
             | (_, Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap)) => {
                 let entry = |step: Step| {
-                    let empty = || self.empty_below(&step).filter(|_| with_empty && matches!(step, Step::Field(_)));
-                    let data = self.below(&step).or_else(empty)?.read_fields(with_empty);
+                    let data = match self.below(&step) {
+                        Some(below) => below,
+                        None if with_empty && matches!(step, Step::Field(_)) => self.empty_below(&step)?,
+                        None => return None,
+                    };
+                    let data = data.read_fields(with_empty);
                     Some((step.into_value(), data))
                 };
                 Snapshot::Map(self.steps().into_iter().filter_map(entry).collect())

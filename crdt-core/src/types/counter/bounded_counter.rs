@@ -394,7 +394,9 @@ impl Edit<'_, BoundedCounter> {
         let mut row = patch(counter, me)?;
         if let Some(observed) = counter.complete(me, &mut row) {
             self.put(row);
-            observed.iter().for_each(|dot| self.retire_here(*dot));
+            for dot in &observed {
+                self.retire_here(*dot);
+            }
         }
         Ok(())
     }

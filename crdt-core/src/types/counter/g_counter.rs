@@ -88,7 +88,9 @@ impl Edit<'_, GCounter> {
         let me = self.replica();
         let (total, observed) = self.view().map_or_default(|counter| (counter.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(amount).ok_or(EditError::Overflow)?);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
         Ok(())
     }
 }

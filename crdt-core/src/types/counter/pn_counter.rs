@@ -172,7 +172,9 @@ impl Edit<'_, PnCounter> {
         let (total, observed) =
             self.view().map_or_default(|counter| (counter.totals.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(up, down)?);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
         Ok(())
     }
 }

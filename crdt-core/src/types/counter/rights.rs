@@ -106,7 +106,9 @@ impl<S: DotStore> Causal<S> {
         // The transaction is undoable: unless it is committed, dropping it rolls the edit back.
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put_copy(entry);
-        replaced.into_iter().for_each(|dot| transaction.root().retire_here(dot));
+        for dot in replaced {
+            transaction.root().retire_here(dot);
+        }
         if let Some(refusal) = transaction.refusal() {
             return Err(refusal);
         }

@@ -224,7 +224,9 @@ impl<T: Total> Totals<T> {
         // A row without a dot is the only one of its replica.
         if self.rows.get(at).is_none_or(|row| row.key() != (replica, 0)) {
             let total = self.of(replica);
-            self.dots_of(replica).into_iter().for_each(|dot| self.prune(dot));
+            for dot in self.dots_of(replica) {
+                self.prune(dot);
+            }
             self.insert(Row { replica, counter: 0, total });
             at = self.position(replica, 0);
         }
@@ -264,9 +266,9 @@ impl<T: Total> Totals<T> {
     /// What a replica has counted.
     pub(super) fn of(&self, replica: ReplicaId) -> T {
         let mut total = T::default();
-        self.rows_of(replica).for_each(|row| {
+        for row in self.rows_of(replica) {
             total.join(&row.total);
-        });
+        }
         total
     }
 
@@ -379,7 +381,9 @@ impl<T: Total> Totals<T> {
     }
 
     pub(super) fn visit(&self, visit: &mut dyn FnMut(DotRun, ())) {
-        self.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter)).for_each(|dot| visit(dot.into(), ()));
+        for dot in self.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter)) {
+            visit(dot.into(), ());
+        }
     }
 
     pub(super) fn heap_bytes(&self) -> usize {

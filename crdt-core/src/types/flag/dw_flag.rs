@@ -70,7 +70,9 @@ impl Edit<'_, DwFlag> {
     fn call(&mut self, enable: bool) {
         let observed = self.view().map_or_default(|flag| flag.calls.dots());
         self.put(enable);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
     }
 }
 
@@ -115,7 +117,11 @@ impl DotStore for DwFlag {
 
     fn undo(enables: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
         if let (Some(visibility), Some(flag), true) = (undoing.visibility(), now, *enables) {
-            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| visibility.overrule(call.0));
+            for (dot, is_enabling) in flag.calls.sorted() {
+                if !is_enabling {
+                    visibility.overrule(*dot);
+                }
+            }
         }
         undoing.rivals_in(now);
     }
@@ -123,7 +129,9 @@ impl DotStore for DwFlag {
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
         let (calls, dots) = Siblings::rows(stores.iter().map(|store| &store.calls));
         to.dots(dots.iter().map(|dots| dots.iter().copied()), 1);
-        calls.into_iter().for_each(|enable| to.byte(u8::from(*enable)));
+        for enable in calls {
+            to.byte(u8::from(*enable));
+        }
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

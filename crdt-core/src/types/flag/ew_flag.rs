@@ -63,7 +63,9 @@ impl Edit<'_, EwFlag> {
     pub fn enable(&mut self) {
         let observed = self.view().map_or_default(|flag| flag.enables.dots());
         self.put(());
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
     }
 
     /// Unsets the flag. A concurrent enable wins over this.

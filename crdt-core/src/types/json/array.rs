@@ -53,7 +53,10 @@ impl<'j> Container<'j> {
         let slot = Slot::under(self.map, &key);
 
         // A later write under the index replaces the packed number, and a flag there means that the item was removed.
-        self.value(slot, Some(packed)).filter(|_| slot.get(Kind::EwFlag).is_none())
+        if slot.get(Kind::EwFlag).is_some() {
+            return None;
+        }
+        self.value(slot, Some(packed))
     }
 
     /// Returns what shows of an ordinary item. It is null if somebody removed its value before the item itself had
@@ -103,7 +106,9 @@ impl<'j> Container<'j> {
         };
 
         let Some(list) = self.list else {
-            (0..self.packed.len()).for_each(|index| add(packed_id(index), None));
+            for index in 0..self.packed.len() {
+                add(packed_id(index), None);
+            }
             return items;
         };
 
@@ -112,8 +117,13 @@ impl<'j> Container<'j> {
         let mut listed = list.ids().zip(list.data());
         let mut done = 0;
         for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {
-            listed.by_ref().take(at - core::mem::replace(&mut done, at)).for_each(|(id, item)| add(id, Some(item)));
-            packed.into_iter().for_each(|id| add(id, None));
+            for (id, item) in listed.by_ref().take(at - done) {
+                add(id, Some(item));
+            }
+            done = at;
+            if let Some(id) = packed {
+                add(id, None);
+            }
         }
         items
     }

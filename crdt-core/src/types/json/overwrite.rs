@@ -70,6 +70,10 @@ impl DocumentMap {
             }
             path.push(step);
         }
-        found.filter(|_| remains.is_empty()).map(|(dot, value)| JsonScalar { dot, value, path })
+
+        if !remains.is_empty() {
+            return None;
+        }
+        found.map(|(dot, value)| JsonScalar { dot, value, path })
     }
 }

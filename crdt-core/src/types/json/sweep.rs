@@ -89,7 +89,9 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
             Node::OrMap(inner) => {
                 // A map without any tag beside it is far more likely to hold remains, so it is examined more often.
                 if is_due(inner, turn, if register.is_some() { KEYS_MEAN / 4 } else { 4 * KEYS_MEAN }) {
-                    inner.samples(usize::MAX).for_each(|(key, content)| add_if_unowned(Some(key), content));
+                    for (key, content) in inner.samples(usize::MAX) {
+                        add_if_unowned(Some(key), content);
+                    }
                 }
             }
             list => add_if_unowned(None, list),

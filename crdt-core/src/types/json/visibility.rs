@@ -57,7 +57,9 @@ struct Loss {
 
 /// Adds the dots of all entries in a store, if there is one.
 fn add_dots_of(node: Option<&Node>, dots: &mut DotSet) {
-    node.into_iter().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
+    if let Some(node) = node {
+        node.visit(&mut |run, _| _ = dots.insert_dots(run));
+    }
 }
 
 /// Counts the stores from this place down to the entry. The count identifies a place on the entry's path.
@@ -126,7 +128,7 @@ fn begins_json(slot: Slot<'_, '_>, name: &Value, entry: &NodeEntry, visibility: 
 fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &mut Visibility) {
     // The items of a packed array lie under their indexes, and a flag there removes one.
     let is_packed_item = matches!(name, Value::Int(_));
-    if let Some(removal) = slot.get(Kind::EwFlag).filter(|_| is_packed_item) {
+    if is_packed_item && let Some(removal) = slot.get(Kind::EwFlag) {
         add_dots_of(Some(removal), &mut visibility.blockers);
         visibility.hidden = Some(Hidden::Removed);
         visibility.winner = visibility.blockers.iter().next();
@@ -165,11 +167,18 @@ fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &m
 
     // List as blockers what shows in place of the entry: the winning write and the content that it owns. A packed array
     // that is hidden only in part is itself that write, and has no blockers.
-    if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && reason != Hidden::InPart) {
+    if detail == Detail::All
+        && reason != Hidden::InPart
+        && let Some((dot, (_, tag))) = winner
+    {
         visibility.blockers.insert(dot);
-        add_dots_of(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);
+        if owns(tag, None) {
+            add_dots_of(slot.get(Kind::List), &mut visibility.blockers);
+        }
         for (key, node) in slot.map().into_iter().through(DocumentMap::iter) {
-            add_dots_of(owns(tag, Some(key)).then_some(node), &mut visibility.blockers);
+            if owns(tag, Some(key)) {
+                add_dots_of(Some(node), &mut visibility.blockers);
+            }
         }
     }
     *entry = NodeEntry::LwwRegister((stamp, value));
@@ -192,7 +201,9 @@ fn judge_tuple(slot: Slot<'_, '_>, tag: Option<&Value>, entry: &mut NodeEntry, v
     } else if visibility.detail > Detail::Around
         && let Some(winners) = winners_over_tuple(slot, tag, visibility.dot)
     {
-        winners.into_iter().for_each(|winner| visibility.overrule(winner));
+        for winner in winners {
+            visibility.overrule(winner);
+        }
         visibility.is_of_lost_tuple = true;
     } else {
         return;

@@ -239,7 +239,9 @@ impl<'c, 'e> Cursor<'c, 'e> {
     /// Returns the index in the list that lies between two neighbouring items of the array, after enlisting both.
     /// `None` stands for an end of the array.
     fn list_index_between(&mut self, between: [Option<Dot>; 2]) -> Option<usize> {
-        between.into_iter().flatten().for_each(|id| self.enlist(id));
+        for id in between.into_iter().flatten() {
+            self.enlist(id);
+        }
 
         // The index is right behind the first neighbour, or 0 at the start of the array.
         between[0].map_or(Some(0), |before| Some(self.position(before)? + 1))

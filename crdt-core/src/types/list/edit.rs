@@ -29,11 +29,13 @@ impl<M: Removable> Edit<'_, Items<M>> {
             return self.refuse(EditError::OutOfBounds { at: start.max(end), len });
         }
 
-        if !cfg!(crdt_small) {
-            let ids = self
-                .view()
-                .map(|list| list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).collect::<Vec<_>>());
-            ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::types::view::item(id)), false));
+        if !cfg!(crdt_small)
+            && let Some(list) = self.view()
+        {
+            let ids: Vec<_> = list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).collect();
+            for id in ids {
+                self.retire_unfit(|| Some(crate::types::view::item(id)), false);
+            }
         }
 
         let mut dots = self.view().map_or_default(|list| list.dots_in(start, end - start));
@@ -140,7 +142,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
             list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).collect();
         let (before, after) = neighbours.split_at(count_before.min(neighbours.len()));
         let is_other = |name: &&Name| Some(*name) != to_move.as_ref();
-        before.iter().filter(is_other).for_each(|name| self.move_into(&branch, name));
+        for name in before.iter().filter(is_other) {
+            self.move_into(&branch, name);
+        }
 
         let name = match &to_move {
             Some(name) => {
@@ -150,7 +154,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
             None => self.insert_into(&branch, rule),
         };
 
-        after.iter().filter(is_other).for_each(|name| self.move_into(&branch, name));
+        for name in after.iter().filter(is_other) {
+            self.move_into(&branch, name);
+        }
         name
     }
 
@@ -184,7 +190,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
     fn move_into(&mut self, branch: &Branch, item: &Name) {
         let old = self.view().map_or_default(|list| list.moves_of(item));
         self.put(ItemEntry { item: item.clone(), what: What::Moved(branch.clone()) });
-        old.into_iter().for_each(|dot| self.retire_here(dot));
+        for dot in old {
+            self.retire_here(dot);
+        }
     }
 
     /// Removes the moves and remains of items that are gone. They are left over because whoever removed the items had
@@ -232,7 +240,7 @@ impl<M: Removable> Items<M> {
     fn lone_moves(&self) -> Vec<(Dot, Dot)> {
         let mut lone = Vec::new();
         for slot in self.lone.iter().copied().filter(|slot| !self.rule_of(*slot).is_whole()) {
-            self.visit_item(slot, &mut |dots, _| dots.iter().for_each(|dot| lone.push((self.id_of(slot), dot))));
+            self.visit_item(slot, &mut |dots, _| lone.extend(dots.iter().map(|dot| (self.id_of(slot), dot))));
         }
         lone
     }

@@ -63,7 +63,8 @@ impl<M: Removable> Items<M> {
         // Two items have one id only if two replicas write under one id. Then the first in the list counts.
         let first = Cell::new(None::<(u32, Point)>);
         let consider = |slot: u32| {
-            if let Some(place) = self.items.at(slot).1.place.filter(|_| self.id_of(slot) == id)
+            if let Some(place) = self.items.at(slot).1.place
+                && self.id_of(slot) == id
                 && first.get().is_none_or(|(_, other)| self.order().compare(place, other).is_lt())
             {
                 first.set(Some((slot, place)));
@@ -72,7 +73,9 @@ impl<M: Removable> Items<M> {
 
         let table = &self.slots_by_id.0;
         if table.is_empty() {
-            self.items.slots().for_each(|(slot, _)| consider(slot));
+            for (slot, _) in self.items.slots() {
+                consider(slot);
+            }
         } else {
             // The predicate always returns false, so that the search visits every item with this hash.
             let wanted = table_entry(id, 0, self.items.seed());
@@ -98,7 +101,9 @@ impl<M: Removable> Items<M> {
     pub(super) fn index_all(&mut self) {
         if self.items.len() > SCANNED_MAX {
             let mut all = SlotsById(HashTable::with_capacity(self.items.len()));
-            self.items.slots().for_each(|(slot, _)| all.insert(self.id_of(slot), slot, self.items.seed()));
+            for (slot, _) in self.items.slots() {
+                all.insert(self.id_of(slot), slot, self.items.seed());
+            }
             self.slots_by_id = all;
         }
     }

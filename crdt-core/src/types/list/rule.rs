@@ -146,9 +146,12 @@ impl<M: Removable> Items<M> {
     pub(super) fn add_rivals_of_removed(list: Option<&Self>, item: &Name, rivals: &mut DotSet) {
         // No entry has this rival while the item is there. It is no dot that is in use, as an undo replaces those by their copies.
         rivals.insert(Dot::known(item.id().replica(), COUNTER_MAX));
-        let Some(list) = list.filter(|_| Rule::of(&item.branch) == Rule::Value) else { return };
-        for slot in list.slots_from(0) {
-            list.visit_keepers(slot, &mut |dots, _| _ = rivals.insert_dots(dots));
+        if let Some(list) = list
+            && Rule::of(&item.branch) == Rule::Value
+        {
+            for slot in list.slots_from(0) {
+                list.visit_keepers(slot, &mut |dots, _| _ = rivals.insert_dots(dots));
+            }
         }
     }
 }
@@ -172,7 +175,9 @@ impl<S: DotStore> Edit<'_, S> {
     /// Removes the remains that `find` names.
     pub(crate) fn sweep(&mut self, find: fn(&S, &mut Remains)) {
         let mut remains = Remains::new();
-        self.view().into_iter().for_each(|store| find(store, &mut remains));
+        if let Some(store) = self.view() {
+            find(store, &mut remains);
+        }
         for (item, dots) in remains {
             // An item whose insertion has not arrived is still to come.
             if self.has_seen(item) {

@@ -59,7 +59,9 @@ impl<M: Removable> Items<M> {
         let is_there = Self::has(list, item);
 
         // `Rule::Value` marks the values under a key of a whole map.
-        if let Some(list) = list.filter(|_| rule == Rule::Value) {
+        if rule == Rule::Value
+            && let Some(list) = list
+        {
             list.judge_value(item, visibility);
         }
 

@@ -292,7 +292,9 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
 
     fn find_expired(&self, now: Timestamp, keys_left: &mut usize, dots: &mut DotSet) {
         if V::HAS_DEADLINES {
-            self.values.slots().for_each(|(_, (_, value))| value.find_expired(now, keys_left, dots));
+            for (_, (_, value)) in self.values.slots() {
+                value.find_expired(now, keys_left, dots);
+            }
         }
     }
 

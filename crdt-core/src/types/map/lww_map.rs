@@ -168,7 +168,9 @@ impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
         };
         self.retire_unfit(|| Some(Step::Key(key.to_value())), value.is_some());
         self.put((key, stamp, value));
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
     }
 }
 
@@ -246,7 +248,9 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
         for (slot, (_, writes)) in self.writes.slots() {
-            writes.iter().for_each(|write| visit(write.dot.into(), slot));
+            for write in writes.iter() {
+                visit(write.dot.into(), slot);
+            }
         }
     }
 
@@ -298,7 +302,9 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         to.dots(writes.iter().map(|writes| writes.iter().map(|write| write.dot)), ENTRIES_PER_BYTE);
         let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).collect();
         to.stamps(writes.len(), |at| writes[at].stamp);
-        writes.iter().for_each(|write| to.byte(u8::from(write.value.is_some())));
+        for write in writes.iter() {
+            to.byte(u8::from(write.value.is_some()));
+        }
         to.column(&writes.iter().filter_map(|write| write.value.as_ref()).collect::<Vec<_>>());
     }
 

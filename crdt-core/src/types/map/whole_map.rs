@@ -118,7 +118,9 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
     fn of(keys: Keys<K, V>) -> Self {
         let slots: Vec<_> = keys.values.slots().map(|(slot, _)| slot).collect();
         let mut map = Self { keys, vacant: BTreeSet::new(), unswept: BTreeSet::new() };
-        slots.into_iter().for_each(|slot| map.index(slot, true));
+        for slot in slots {
+            map.index(slot, true);
+        }
         map
     }
 
@@ -131,7 +133,9 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
     }
 
     fn add_remains(&self, remains: &mut Remains) {
-        self.unswept.iter().for_each(|slot| self.keys.values.at(*slot).1.add_remains(remains));
+        for slot in self.unswept.iter() {
+            self.keys.values.at(*slot).1.add_remains(remains);
+        }
     }
 }
 
@@ -240,7 +244,9 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         let is_grafted = self.keys.graft_store(way, depth, built, visit);
-        self.keys.values.slot(&way.0).into_iter().for_each(|slot| self.index(slot, true));
+        if let Some(slot) = self.keys.values.slot(&way.0) {
+            self.index(slot, true);
+        }
         is_grafted
     }
 

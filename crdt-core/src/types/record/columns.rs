@@ -77,7 +77,9 @@ impl<'s> Columns<'s> {
                 }
             } else if self.count > 1 {
                 let mut present = column.present.iter().peekable();
-                (0..self.count).for_each(|at| to.byte(u8::from(present.next_if_eq(&&at).is_some())));
+                for at in 0..self.count {
+                    to.byte(u8::from(present.next_if_eq(&&at).is_some()));
+                }
             }
 
             let is_nested = core::mem::replace(&mut to.is_in_struct, true);

@@ -122,7 +122,9 @@ impl<K: Name> MarkedKeys for Nodes<K> {
     }
 
     fn visit_key(&self, key: &K, kind: Kind, visit: &mut dyn FnMut(DotRun)) {
-        if let Some(value) = self.stored(key, kind).filter(|_| kind != Kind::Record) {
+        if kind != Kind::Record
+            && let Some(value) = self.stored(key, kind)
+        {
             value.visit(&mut |dots, _| visit(dots));
         }
 

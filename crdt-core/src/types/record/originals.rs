@@ -66,7 +66,9 @@ impl Original {
     /// Its path, as the typed field spells it.
     fn place(&self) -> Path {
         let mut path = path_of(&self.untyped());
-        self.shown_keys.iter().for_each(|(at, key)| path[*at] = Step::Key(key.clone()));
+        for (at, key) in self.shown_keys.iter() {
+            path[*at] = Step::Key(key.clone());
+        }
         path
     }
 
@@ -151,7 +153,9 @@ impl NodeEntry {
             Self::Tree(node) => node.data_mut().map(|inner| &mut inner.1),
             _ => None,
         };
-        inner.into_iter().for_each(|inner| inner.visit_keys(visit));
+        if let Some(inner) = inner {
+            inner.visit_keys(visit);
+        }
     }
 }
 
@@ -196,7 +200,9 @@ impl Document {
     #[inline]
     pub fn copy_originals(&mut self, dots: DotRun, from: &Self) {
         if from.has_originals() {
-            from.originals_in(dots).for_each(|(dot, original)| self.put_original(*dot, original.clone()));
+            for (dot, original) in from.originals_in(dots) {
+                self.put_original(*dot, original.clone());
+            }
         }
     }
 
@@ -208,7 +214,10 @@ impl Document {
     }
 
     pub fn visit_unfit(&self, visit: &mut dyn FnMut(Dot)) {
-        self.originals().into_iter().flat_map(|all| all.unfit.values()).flatten().for_each(|dot| visit(*dot));
+        let Some(all) = self.originals() else { return };
+        for dot in all.unfit.values().flatten() {
+            visit(*dot);
+        }
     }
 
     fn originals_in(&self, dots: DotRun) -> impl Iterator<Item = (&Dot, &Original)> {
@@ -427,8 +436,12 @@ impl<'s> Columns<'s> {
             node.visit(&mut |dots, place| {
                 converted.extend(unknown.originals_in(dots).map(|(dot, _)| (*dot, place.clone())))
             });
-            converted.into_iter().for_each(|(dot, place)| node.prune_run(dot.into(), &place));
-            unknown.originals_of(name).for_each(|(dot, original)| _ = node.graft(*dot, original.entry.clone()));
+            for (dot, place) in converted {
+                node.prune_run(dot.into(), &place);
+            }
+            for (dot, original) in unknown.originals_of(name) {
+                node.graft(*dot, original.entry.clone());
+            }
             node
         });
         let (present, nodes): (Vec<_>, Vec<_>) = restored.enumerate().filter(|(_, node)| !node.is_bottom()).unzip();

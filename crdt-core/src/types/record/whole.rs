@@ -75,7 +75,9 @@ impl Edit<'_, DocumentMap> {
             // A program that reads this as a map of lists has marked the key.
             for mark in [KeyMark::created(Kind::List), KeyMark::edited(Kind::List)] {
                 let dots = mark.dots_in(self.view().and_then(|map| map.marks_of(&key)));
-                dots.iter().for_each(|dot| self.retire_here(dot));
+                for dot in dots.iter() {
+                    self.retire_here(dot);
+                }
             }
         }
         is_there

@@ -136,7 +136,9 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Edit<'_, Merged<T>> {
         let merged = encode(&T::deserialize(Read(merged)).expect("the type in a `Merged` reads what it writes"));
         let replaced = self.view().map_or_default(Merged::replaceable);
         self.put(merged);
-        replaced.into_iter().for_each(|dot| self.retire_here(dot));
+        for dot in replaced {
+            self.retire_here(dot);
+        }
         true
     }
 
@@ -180,7 +182,11 @@ fn field_paths(value: &Value) -> BTreeSet<Vec<&str>> {
     /// Adds the path of each field within `value` to `paths`. `path` leads to `value`.
     fn collect<'v>(value: &'v Value, path: &mut Vec<&'v str>, paths: &mut BTreeSet<Vec<&'v str>>) {
         match value {
-            Value::List(items) => items.iter().for_each(|item| collect(item, path, paths)),
+            Value::List(items) => {
+                for item in items {
+                    collect(item, path, paths);
+                }
+            }
             Value::Record(fields) => {
                 for (name, field) in fields.iter().filter(|(_, field)| *field != Value::Null) {
                     path.push(name);

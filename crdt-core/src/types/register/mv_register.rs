@@ -79,7 +79,10 @@ impl<T: Element> MvRegister<T> {
     /// Returns the dot and the value of its write, unless it has none or several. Only a single write can be
     /// overwritten in place.
     pub(crate) fn only_write(&self) -> Option<(Dot, &T)> {
-        self.siblings.iter().next().filter(|_| self.siblings.len() == 1).map(|(dot, value)| (*dot, value))
+        if self.siblings.len() != 1 {
+            return None;
+        }
+        self.siblings.iter().next().map(|(dot, value)| (*dot, value))
     }
 
     /// Puts another write into the slot of a value, and returns the value that was there. An edit overwrites a register
@@ -117,7 +120,9 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
         let observed = self.view().map_or_default(|register| register.siblings.dots());
         self.put(value.into());
         self.retire_unfit(|| None, true);
-        observed.iter().for_each(|dot| self.retire_overwritten(*dot));
+        for dot in &observed {
+            self.retire_overwritten(*dot);
+        }
     }
 
     /// Writes a value that replaces only the values with the given dots. Other values stay beside it. Use this for a
@@ -126,7 +131,9 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
         let mut observed = self.view().map_or_default(|register| register.siblings.dots());
         observed.retain(|dot| dots.contains(*dot));
         self.put(value.into());
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
     }
 
     /// Removes all values that this replica has seen. Returns how many there were. Concurrent writes stay.

@@ -87,7 +87,9 @@ impl Edit<'_, RichText> {
         for stray in now.iter().skip(block_count).flat_map(|block| &block.content) {
             let end = main.view().text.len();
             main.insert(end, "\n\u{fffc}");
-            stray.embed.iter().for_each(|(key, value)| main.set_embed(end + 1, key, value.clone()));
+            for (key, value) in stray.embed.iter() {
+                main.set_embed(end + 1, key, value.clone());
+            }
         }
 
         main.assign_shared([&now, base, next]);
@@ -221,8 +223,9 @@ fn tracks_of(rows: &[Row], axis: Axis) -> Vec<Snapshot> {
 fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
     // Match the tracks by their content, and keep the longest series of matches whose old indexes rise.
     let found = sources(old, new);
-    let mut kept =
-        Vec::from_iter(found.iter().zip(rising(&found)).map(|(old_index, stays)| old_index.filter(|_| stays)));
+    let mut kept = Vec::from_iter(
+        found.iter().zip(rising(&found)).map(|(old_index, stays)| if stays { *old_index } else { None }),
+    );
     let taken = BTreeSet::from_iter(kept.iter().flatten().copied());
 
     // Give each unmatched track the old one after its predecessor's, unless that has a match of its own.
@@ -352,7 +355,9 @@ impl FlowEdit<'_, '_> {
             } else if start > 0 {
                 self.remove(start - 1..start);
             } else if self.view().text.is_empty() {
-                attributes.iter().for_each(|(key, _)| self.set_block(0, key, ()));
+                for (key, _) in attributes.iter() {
+                    self.set_block(0, key, ());
+                }
             } else {
                 skipped = 1;
             }
@@ -455,8 +460,10 @@ impl FlowEdit<'_, '_> {
             for (key, mut value) in changes(had, &next.inline.marks) {
                 // If the caller knows only part of the value of a mark, a new letter gets the whole stored value.
                 // Nothing is written if it has inherited such a value already.
-                let wanted = next.inline.marks.get(key).filter(|_| from.is_none());
-                if let Some(stored) = wanted.and_then(|wanted| completions.get(&(key, wanted))) {
+                if from.is_none()
+                    && let Some(wanted) = next.inline.marks.get(key)
+                    && let Some(stored) = completions.get(&(key, wanted))
+                {
                     if had.get(key).is_some_and(|inherited| stored.contains(inherited)) {
                         continue;
                     }

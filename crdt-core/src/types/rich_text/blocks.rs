@@ -149,17 +149,20 @@ impl Parser {
             Value::Record(fields) => fields,
             _ => return Err(BadValue.because("expected an object")),
         };
-        for (key, value) in fields.iter().filter(|_| !self.is_stored) {
-            if reserved == Some(key) {
-                return under(key, Err(BadValue.because("this attribute is reserved")));
-            }
-            let has_parts =
-                !self.is_marks && matches!(value, Value::Text(text) if text.len() <= super::ATTRIBUTE_BYTES_MAX);
-            if !has_parts && value.weigh(usize::MAX).is_none_or(|weight| weight > VALUE_BYTES_MAX) {
-                return under(
-                    key,
-                    Err(TooLarge.because("too large: a value has at most 512 KiB, and a string in an attribute 16 MiB")),
-                );
+        if !self.is_stored {
+            for (key, value) in fields.iter() {
+                if reserved == Some(key) {
+                    return under(key, Err(BadValue.because("this attribute is reserved")));
+                }
+                let has_parts =
+                    !self.is_marks && matches!(value, Value::Text(text) if text.len() <= super::ATTRIBUTE_BYTES_MAX);
+                if !has_parts && value.weigh(usize::MAX).is_none_or(|weight| weight > VALUE_BYTES_MAX) {
+                    return under(
+                        key,
+                        Err(TooLarge
+                            .because("too large: a value has at most 512 KiB, and a string in an attribute 16 MiB")),
+                    );
+                }
             }
         }
         Ok(fields.iter().filter(|(_, value)| *value != Value::Null).cloned().collect())

@@ -63,7 +63,9 @@ impl<'s> Listed<'s> {
         let mut each = named.clone();
         each.order();
         each.dedup();
-        each.into_iter().for_each(|place| places.show(place));
+        for place in each {
+            places.show(place);
+        }
         Self { styles, places, named }
     }
 
@@ -122,7 +124,9 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
     }
 
     to.dots(styled.iter().map(|listed| listed.styles.iter().map(|held| held.dot)), ENTRIES_PER_BYTE);
-    styled.iter().for_each(|listed| listed.write(to));
+    for listed in styled.iter() {
+        listed.write(to);
+    }
 }
 
 /// Decodes `count` rich texts. It reads the list of flows, then the columns that all flows share, and then deals those

@@ -210,14 +210,18 @@ impl FlowEdit<'_, '_> {
         let shown_originals = if splits { before.shown_originals() } else { Vec::new() };
         self.replace_text(old.clone(), text);
         self.retire(stale_markers);
-        shown_originals.into_iter().for_each(|(name, value)| self.set(Some(start), &name, value, None));
+        for (name, value) in shown_originals {
+            self.set(Some(start), &name, value, None);
+        }
 
         // Without styles around, there is nothing to correct. Without a next dot, nothing more can be written.
         if is_plain || self.edit.next_dot(1).is_none() {
             return;
         }
 
-        carried.into_iter().for_each(|(at, style)| self.put(style, &[at]));
+        for (at, style) in carried {
+            self.put(style, &[at]);
+        }
 
         // Write each wanted mark that does not show, and hide each unwanted one with a null.
         let corrections = Window::new(self.view(), copied.start..moved(end), margin).corrections(&wanted);
@@ -307,7 +311,9 @@ impl FlowEdit<'_, '_> {
         let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
         let mut old: Vec<_> = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).collect();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
-        originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
+        for held in originals.iter().filter(|held| flow.copies_of(&held.style) < 2) {
+            old.push(held.dot);
+        }
 
         // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a user's
         // change in an editor is also written at that *home* line: at the removed `\n` if the original is tied to a
@@ -362,7 +368,9 @@ impl FlowEdit<'_, '_> {
     /// Removes the styles with these dots, in the order of the dots.
     fn retire(&mut self, mut dots: Vec<Dot>) {
         dots.order();
-        dots.into_iter().for_each(|dot| self.edit.retire_here(dot));
+        for dot in dots {
+            self.edit.retire_here(dot);
+        }
     }
 
     /// Removes the styles within a range that no reader sees. An undo puts them back.

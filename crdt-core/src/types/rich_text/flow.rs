@@ -101,7 +101,7 @@ impl Flow {
     /// Iterates over the dots under which characters were first written. An undo does not change them.
     pub fn origins(&self, range: impl RangeBounds<usize>) -> impl Iterator<Item = Dot> {
         let range = self.clamped(&range);
-        let order = self.text.places().filter(|_| !range.is_empty());
+        let order = if range.is_empty() { None } else { self.text.places() };
         order
             .into_iter()
             .through(move |order| order.points_from(range.start).take(range.len()).map(|place| order.dot(place)))
@@ -124,7 +124,11 @@ impl Flow {
         let order = self.order();
 
         // The name of a restored character has the dot of its original. Nothing is kept for such copies.
-        let Some(branch_slot) = order.find(&first.branch).filter(|_| first.id() == dots.first()) else { return };
+        if first.id() != dots.first() {
+            return;
+        }
+
+        let Some(branch_slot) = order.find(&first.branch) else { return };
         for (index, _) in (first.index..).zip(order.text_of(dots, branch_slot).chars()).filter(|(_, it)| *it == '\n') {
             let place = Point { branch: branch_slot, index };
             let start = order.index_of(place) + 1;
@@ -135,7 +139,9 @@ impl Flow {
             // The `\n` is relied on if its writer has moved the first block to this line, and others have written above
             // it since. The block then stays here, so the first line keeps its present attributes.
             if is_relied_on {
-                self.styles_of(Shape::FirstBlock).iter().for_each(|held| _ = used.insert(held.dot));
+                for held in self.styles_of(Shape::FirstBlock).iter() {
+                    used.insert(held.dot);
+                }
             }
 
             // Keep the `\n` and its attributes if others have written in the block and the block is new, or if it is
@@ -146,7 +152,9 @@ impl Flow {
                 || is_relied_on
             {
                 used.insert(order.dot(place));
-                Window::new(self, start..start, 0).attributes_at(start).for_each(|held| _ = used.insert(held.dot));
+                for held in Window::new(self, start..start, 0).attributes_at(start) {
+                    used.insert(held.dot);
+                }
             }
         }
     }
@@ -212,7 +220,9 @@ impl Flow {
         self.index[class as usize].remove(&Styles { order, all: &self.styles }, slot);
         self.copies_of_first.remove(&slot);
         let held = self.styles.remove(slot);
-        held.places.iter().flatten().for_each(|place| order.release(place.branch));
+        for place in held.places.iter().flatten() {
+            order.release(place.branch);
+        }
         held.style
     }
 

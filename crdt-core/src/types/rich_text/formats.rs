@@ -66,7 +66,9 @@ impl RichText {
         let is_blocknote = stored.iter().any(blocknote::wrote);
         let [base, next] = texts.map(|text| parse::blocks(text, &names));
         Ok([base?, next?].map(|mut blocks| {
-            blocks.iter_mut().filter(|_| is_blocknote).for_each(blocknote::convert);
+            if is_blocknote {
+                blocks.iter_mut().for_each(blocknote::convert);
+            }
             plain_blocks(&blocks)
         }))
     }

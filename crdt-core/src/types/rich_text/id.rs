@@ -79,7 +79,9 @@ fn is_track(text: &str) -> bool {
 }
 
 fn push_digit(to: &mut String, digit: u64) {
-    (0..DIGIT).rev().for_each(|at| to.push(char::from(b"0123456789abcdef"[(digit >> (4 * at) & 15) as usize])));
+    for at in (0..DIGIT).rev() {
+        to.push(char::from(b"0123456789abcdef"[(digit >> (4 * at) & 15) as usize]));
+    }
 }
 
 /// A hash of the replica plus the counter, so the counter can be read from it. It is odd, as no id may end with the digit 0.

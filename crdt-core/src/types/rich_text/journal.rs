@@ -87,8 +87,7 @@ impl RichText {
 
         let mut ranges = Vec::new();
         let mut searched = None;
-        let mut far = 0;
-        notes.iter().skip(first).for_each(|note| far = range(note).map_or(far, |range| range.end.max(far)));
+        let far = notes.iter().skip(first).filter_map(range).fold(0, |far, range| range.end.max(far));
         for note in notes.iter().skip(first) {
             let Range { start, mut end } = range(note).unwrap_or(0..0);
             if let Some(flow) = self.flow(&note.flow) {

@@ -76,9 +76,9 @@ pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
     }
 
     keep_blocks_whole([old, new], &mut pairs);
-    pairs.into_iter().for_each(|[old_index, new_index]| {
-        links[new_index] = old[old_index].may_become(new[new_index]).then_some(old_index)
-    });
+    for [old_index, new_index] in pairs {
+        links[new_index] = old[old_index].may_become(new[new_index]).then_some(old_index);
+    }
     links
 }
 
@@ -95,7 +95,9 @@ fn keep_blocks_whole(sides: [&[Token<'_>]; 2], pairs: &mut [[usize; 2]]) {
                 let last = tokens[..pair[side]].iter().rposition(|token| token.character == '\n').unwrap_or(0);
                 let is_alike = |(own, other): (&[usize; 2], &Token<'_>)| tokens[own[side]].character == other.character;
                 if last + head.len() <= pair[side] && head.iter().zip(&tokens[last..]).all(is_alike) {
-                    head.iter_mut().zip(last..).for_each(|(own, at)| own[side] = at);
+                    for (own, at) in head.iter_mut().zip(last..) {
+                        own[side] = at;
+                    }
                 }
             }
         }
@@ -104,7 +106,9 @@ fn keep_blocks_whole(sides: [&[Token<'_>]; 2], pairs: &mut [[usize; 2]]) {
 
 /// No character starts the first block, so that stays the first.
 pub(super) fn link_first(links: &mut Links) {
-    links.iter_mut().for_each(|link| *link = link.filter(|was| *was > 0));
+    for link in links.iter_mut() {
+        *link = link.filter(|was| *was > 0);
+    }
     links[0] = Some(0);
 }
 
@@ -149,7 +153,9 @@ pub(super) fn block_attributes(
                 {
                     let prefix = format!("{}^", lost[0]);
                     let left = stored(gone).iter().filter(|(key, _)| key.starts_with(&prefix));
-                    left.for_each(|(key, value)| _ = attrs.entry(key.clone()).or_insert_with(|| value.clone()));
+                    for (key, value) in left {
+                        attrs.entry(key.clone()).or_insert_with(|| value.clone());
+                    }
                     *own = lost;
                 }
             }

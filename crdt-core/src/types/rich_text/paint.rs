@@ -120,8 +120,11 @@ impl<'a> Window<'a> {
             let has = style_at(&shown, key, from);
             let wants = style_at(wanted, key, from);
             let range = self.trimmed(from..to);
-            let differs = !range.is_empty() && has.map(|style| &style.value) != wants.map(|style| &style.value);
-            let Some(style) = wants.or(has).filter(|_| differs) else { continue };
+            if range.is_empty() || has.map(|style| &style.value) == wants.map(|style| &style.value) {
+                continue;
+            }
+
+            let Some(style) = wants.or(has) else { continue };
             match corrections.last_mut() {
                 Some(last)
                     if last.style == *style && last.is_wanted == wants.is_some() && self.touch(&last.range, &range) =>
@@ -158,7 +161,9 @@ impl<'a> Window<'a> {
         // A mark stays if it reaches beyond the window, waits, or shows a value somewhere.
         let winners = self.winners(&|_| true);
         let mut stays: Vec<_> = self.marks.iter().map(|mark| !mark.is_inside || waits(mark.held)).collect();
-        winners.iter().for_each(|(_, index)| stays[*index] |= !self.is_null(*index));
+        for (_, index) in winners.iter() {
+            stays[*index] |= !self.is_null(*index);
+        }
 
         // A null mark stays only where it hides a mark that stays.
         let below = self.strokes_among(&|index| stays[index] && !self.is_null(index));

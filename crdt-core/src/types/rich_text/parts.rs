@@ -39,7 +39,9 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
     {
         let mut head = String::from(TAG);
         let mut rest = text.as_str();
-        hash::of(0, &value).to_le_bytes().into_iter().for_each(|byte| head.push(byte.into()));
+        for byte in hash::of(0, &value).to_le_bytes() {
+            head.push(byte.into());
+        }
         while !rest.is_empty() {
             let end = rest.floor_char_boundary(PART_BYTES);
             let mut key = String::from(name) + &head;

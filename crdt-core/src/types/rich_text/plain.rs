@@ -195,7 +195,11 @@ impl Export<'_> {
         let mut rows = Vec::new();
         let table = all.table(id);
         let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| table.tracks(axis).len());
-        for row in (0..height).filter(|_| width > 0) {
+        if width == 0 {
+            return Some(rows);
+        }
+
+        for row in 0..height {
             let mut cells = Vec::new();
             for column in 0..width {
                 let Some((down, across)) = table.span(row, column) else {

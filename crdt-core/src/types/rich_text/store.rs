@@ -138,7 +138,11 @@ impl DotStore for RichText {
     }
 
     fn weigh(entry: &RichTextEntry, levels: usize) -> Option<usize> {
-        let below = levels.checked_sub(1).filter(|_| entry.flow.is_valid())?;
+        let below = levels.checked_sub(1)?;
+        if !entry.flow.is_valid() {
+            return None;
+        }
+
         let part = match &entry.part {
             Part::Text(text) => Text::weigh(text, levels)?,
             Part::Style(_, names) if names.iter().any(|name| name.branch.depth() > DEPTH_MAX) => return None,
@@ -164,7 +168,9 @@ impl DotStore for RichText {
 
     fn forget_removed(&mut self) {
         self.main.text.forget_removed();
-        self.others.iter_mut().for_each(|flow| flow.text.forget_removed());
+        for flow in &mut self.others {
+            flow.text.forget_removed();
+        }
     }
 
     fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> RichTextEntry {
@@ -179,7 +185,9 @@ impl DotStore for RichText {
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
         for (slot, flow) in self.flows() {
             flow.text.visit(&mut |dots, place| visit(dots, (slot, place)));
-            flow.styles.iter().for_each(|(style, held)| visit(held.dot.into(), (slot, STYLES + style)));
+            for (style, held) in flow.styles.iter() {
+                visit(held.dot.into(), (slot, STYLES + style));
+            }
         }
     }
 
@@ -238,14 +246,18 @@ impl DotStore for RichText {
             identity.key = Some([hash::of(0, entry) as i64, 0, 0]);
         }
         if let (Part::Style(_, names), Query::Basis(basis)) = (&entry.part, &mut undoing.query) {
-            names.iter().for_each(|name| basis.0.push((name.id().replica(), Bond::Refers)));
+            for name in names.iter() {
+                basis.0.push((name.id().replica(), Bond::Refers));
+            }
         }
 
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);
         if let Part::Style(style, names) = &mut entry.part {
             *style = Arc::new(style.renamed(renaming));
-            names.iter_mut().for_each(|name| *name = name.renamed(renaming));
+            for name in names.iter_mut() {
+                *name = name.renamed(renaming);
+            }
         }
     }
 

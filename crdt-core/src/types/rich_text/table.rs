@@ -99,7 +99,9 @@ impl Table {
 
         let cells: Vec<_> = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).collect();
         let mut is_taken = alloc::vec![false; self.spans.len()];
-        cells.iter().for_each(|((row, column), flow)| is_taken[row * width + column] = !flow.text.is_empty());
+        for ((row, column), flow) in cells.iter() {
+            is_taken[row * width + column] = !flow.text.is_empty();
+        }
 
         // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
         let mut steps_left = 8 * self.spans.len();
@@ -123,7 +125,10 @@ impl Table {
             // The indexes in `spans` of all cells of the rectangle but the first.
             let covered = (1..down * across).map(|nth| first + nth / across * width + nth % across);
             if !covered.clone().any(|cell| is_taken[cell]) {
-                covered.for_each(|cell| (is_taken[cell], self.spans[cell]) = (true, None));
+                for cell in covered {
+                    is_taken[cell] = true;
+                    self.spans[cell] = None;
+                }
                 self.spans[first] = Some((down as u32, across as u32));
             }
         }
@@ -244,10 +249,10 @@ impl Edit<'_, RichText> {
         // A track of the other axis may exist only through text that is removed now. Give each of them `HERE`, so that
         // it stays.
         let across = if axis == Axis::Rows { Axis::Columns } else { Axis::Rows };
-        table
-            .tracks(across)
-            .iter()
-            .for_each(|track| self.flow(track_id(&table.id, across, track)).set_attribute(HERE, true));
+        for track in table.tracks(across) {
+            self.flow(track_id(&table.id, across, track)).set_attribute(HERE, true);
+        }
+
         // The parts of a flow's id are `[table, row, column]`. Tracks are ordered by their ids, so this selects the
         // flows of the removed tracks and of their cells.
         let inner = self

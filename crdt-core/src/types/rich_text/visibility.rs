@@ -71,9 +71,15 @@ impl Flow {
     pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
         let mut styles = self.own_styles();
         let window = self.window_at(names, WHOLE);
-        window.marks.iter().for_each(|mark| styles.push(mark.held));
-        window.attributes.iter().for_each(|(_, held)| styles.push(held));
-        window.originals.iter().for_each(|(_, held)| styles.push(held));
+        for mark in &window.marks {
+            styles.push(mark.held);
+        }
+        for (_, held) in &window.attributes {
+            styles.push(held);
+        }
+        for (_, held) in &window.originals {
+            styles.push(held);
+        }
         styles.extend(window.loose);
         styles
     }
@@ -86,7 +92,9 @@ impl Flow {
         for marks in window.marks.chunk_by(|one, other| is_tie(&one.held.style, &other.held.style)) {
             // Tied marks are sorted by value, so the first and the last differ if any do.
             if marks[0].held.style.value != marks[marks.len() - 1].held.style.value {
-                marks.iter().for_each(|mark| _ = found.insert(mark.held.dot));
+                for mark in marks.iter() {
+                    found.insert(mark.held.dot);
+                }
             }
         }
     }
@@ -178,7 +186,9 @@ impl Flow {
             _ => Shape::Bounded,
         };
         names.truncate(shape.places());
-        Arc::get_mut(style).into_iter().for_each(|style| style.shape = shape);
+        if let Some(style) = Arc::get_mut(style) {
+            style.shape = shape;
+        }
     }
 }
 
@@ -247,7 +257,7 @@ impl RichText {
         if is_replaced && is_mark {
             // Only its first character is known to be replaced. Other parts may have lost to other writers.
             flow.judge_parts(&window, style, names, visibility);
-        } else if let Some(winner) = winner.filter(|_| !has_no_content) {
+        } else if !has_no_content && let Some(winner) = winner {
             // If its own writer had replaced the mark before it lost, that writer's mark is named as the winner.
             let replacing = as_mark.and_then(|mark| {
                 window.replacing_mark(&window.winners_of_same_writer(&style.key, visibility), dot, &mark.range)

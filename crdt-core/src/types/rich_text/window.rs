@@ -93,7 +93,9 @@ impl<'a> Window<'a> {
             originals: Vec::new(),
         };
 
-        styles.into_iter().for_each(|held| window.place(flow, held));
+        for held in styles {
+            window.place(flow, held);
+        }
         window.marks.order_by_key(|mark| (&*mark.held.style, mark.held.dot));
         window.attributes.order_by_key(|(behind, held)| (*behind, held.dot));
         window.find_originals(flow);

@@ -128,7 +128,8 @@ impl Branch {
 
     /// The place at which an element stands: its own name, or that of its original.
     pub(crate) fn place(&self, index: u32) -> (&Self, u32) {
-        (self.above().filter(|_| self.is_restored()).unwrap_or(self), self.shift() + index)
+        let original = if self.is_restored() { self.above() } else { None };
+        (original.unwrap_or(self), self.shift() + index)
     }
 
     /// The branch in which the element of a dot stands. It is this one, unless somebody has put a copied entry in under a

@@ -67,8 +67,12 @@ impl<'s> Listed<'s> {
         let first = |slot: &u32| Point { branch: *slot, index: 0 };
         let head = |slot: &u32| order.known(*slot).head();
         slots.order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
-        slots.iter().zip(1..).for_each(|(slot, number)| numbers[*slot as usize] = number);
-        spans.iter_mut().for_each(|span| span.branch = numbers[span.branch as usize]);
+        for (slot, number) in slots.iter().zip(1..) {
+            numbers[*slot as usize] = number;
+        }
+        for span in spans.iter_mut() {
+            span.branch = numbers[span.branch as usize];
+        }
         let spans = sequence.by_branch(spans);
         Self { sequence, slots, numbers, spans }
     }
@@ -129,8 +133,12 @@ pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
     replicas.order();
     replicas.dedup();
     to.varint(replicas.len() as u64);
-    replicas.iter().for_each(|replica| to.any_id(*replica));
-    listed.iter().for_each(|listed| listed.write(&replicas, to));
+    for replica in replicas.iter() {
+        to.any_id(*replica);
+    }
+    for listed in listed.iter() {
+        listed.write(&replicas, to);
+    }
 }
 
 /// Writes a hook, which says where a branch hangs on the one above it: the index of an element, a side, and a rank
@@ -306,7 +314,9 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         }
     }
 
-    spans.iter_mut().for_each(|span| span.branch = slots[span.branch as usize].unwrap_or(ROOT));
+    for span in spans.iter_mut() {
+        span.branch = slots[span.branch as usize].unwrap_or(ROOT);
+    }
     sequence.load(spans);
     Ok(sequence)
 }

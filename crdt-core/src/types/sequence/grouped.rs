@@ -15,8 +15,12 @@ impl<T: Copy> Grouped<T> {
         let mut items = given.to_vec();
         // Count the items of each slot, and sum the counts. Each entry is then the end of its group.
         let mut starts = alloc::vec![0; slots + 1];
-        given.iter().for_each(|item| starts[slot_of(item) as usize] += 1);
-        (0..slots).for_each(|slot| starts[slot + 1] += starts[slot]);
+        for item in given.iter() {
+            starts[slot_of(item) as usize] += 1;
+        }
+        for slot in 0..slots {
+            starts[slot + 1] += starts[slot];
+        }
         // Fill each group from its end, which moves its entry back to its start.
         for item in given.iter().rev() {
             let start = &mut starts[slot_of(item) as usize];

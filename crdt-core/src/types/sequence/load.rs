@@ -39,14 +39,18 @@ impl Sequence {
 
         // Text that an undo has restored shares its places with other elements, so it is always put in one span at a
         // time.
-        spans.into_iter().for_each(|span| self.put(self.placed(span), ""));
+        for span in spans {
+            self.put(self.placed(span), "");
+        }
     }
 
     /// Builds the rope from spans, none of which is restored text, by an in-order walk through all branches. It needs
     /// no stack, as each branch knows its parent and how far it has got.
     fn walk(&mut self, mut spans: Vec<Span>) {
         // A branch counts its elements, and is forgotten when it has none left.
-        spans.iter().for_each(|span| self.order.hold(span.branch, span.len));
+        for span in spans.iter() {
+            self.order.hold(span.branch, span.len);
+        }
         let order = &self.order;
 
         // Lists the slot of each branch, after the number of elements of its parent that stand before it. They are then
@@ -65,7 +69,9 @@ impl Sequence {
         }
 
         let mut progress = alloc::vec![Progress { next_child: 0, next_span: usize::MAX }; order.slots()];
-        spans.iter().enumerate().rev().for_each(|(at, span)| progress[span.branch as usize].next_span = at);
+        for (at, span) in spans.iter().enumerate().rev() {
+            progress[span.branch as usize].next_span = at;
+        }
 
         let mut branch = ROOT;
         loop {

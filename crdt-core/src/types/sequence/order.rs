@@ -118,7 +118,9 @@ fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
 /// The branches below a depth on the way to this one. The topmost comes last.
 fn way_down(depth: u32, branch: &Branch) -> SmallVec<&Branch, 16> {
     let mut way = SmallVec::new();
-    branch.way_up().take((branch.depth() - depth) as usize).for_each(|step| way.push(step));
+    for step in branch.way_up().take((branch.depth() - depth) as usize) {
+        way.push(step);
+    }
     way
 }
 

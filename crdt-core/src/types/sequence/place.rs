@@ -192,11 +192,11 @@ pub(super) fn place_between(
 
     // The `edge` is the neighbour at which the writer extends its own passage. Without one, a new passage begins.
     let Some(edge) = edge_to_grow(order, before, after, head, depth >= CROWDED) else {
-        return if depth < DEEP {
-            plain
-        } else {
-            climb(order, plain, before, after, head, middle.filter(|_| len == 1))
-        };
+        if depth < DEEP {
+            return plain;
+        }
+        let middle = if len == 1 { middle } else { None };
+        return climb(order, plain, before, after, head, middle);
     };
 
     let fits = |place: &Place| is_between(order, place, head, before, after);
@@ -210,7 +210,8 @@ pub(super) fn place_between(
 
     // Prefer a rank beside the neighbour's branch, which adds no level, to one on the neighbour itself.
     let branches = branches_for(len, order.depth(branch));
-    let beside = edge.beside(order, branches, head, middle.filter(|_| branches == len));
+    let middle = if branches == len { middle } else { None };
+    let beside = edge.beside(order, branches, head, middle);
     beside.filter(fits).or_else(|| edge.below(order).filter(fits)).unwrap_or(plain)
 }
 
@@ -322,7 +323,11 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
 fn halfway(left: &Hook, right: &Hook, middle: Option<Middle>) -> Option<Hook> {
     let rank = (left.rank & right.rank) + ((left.rank ^ right.rank) >> 1);
     // One insert into the middle is no pattern yet.
-    let middle = middle.filter(|_| left.rank.abs_diff(right.rank) < STEP.unsigned_abs());
-    let rank = middle.and_then(|middle| middle.rank([left.rank, right.rank], 1)).unwrap_or(rank);
+    let rank = match middle {
+        Some(middle) if left.rank.abs_diff(right.rank) < STEP.unsigned_abs() => {
+            middle.rank([left.rank, right.rank], 1).unwrap_or(rank)
+        }
+        _ => rank,
+    };
     ((left.index, left.side) == (right.index, right.side)).then_some(Hook { rank, ..*left })
 }

@@ -82,7 +82,9 @@ impl Edge {
                 && is_own
                 && element_head.replica() == head.replica()
                 && element_head.counter() + dots_from_limit == head.counter();
-            if let Some(middle) = middle.filter(|_| !is_between_last_two && limit.hook().is_reserved())
+            if let Some(middle) = middle
+                && !is_between_last_two
+                && limit.hook().is_reserved()
                 && let Some(rank) = middle.rank([hook.rank, limit.hook().rank], branches)
             {
                 return Some((above, Hook { rank, ..*hook }));

@@ -157,7 +157,9 @@ impl Sequence {
 
     pub(super) fn covered_text(&self, span: Span) -> String {
         let mut text = String::new();
-        each(span).for_each(|element| text.push(self.covered_character(&self.key(element))));
+        for element in each(span) {
+            text.push(self.covered_character(&self.key(element)));
+        }
         text
     }
 
@@ -165,7 +167,9 @@ impl Sequence {
     fn all_covered(&self) -> Vec<Key> {
         let mut keys = Vec::new();
         if !self.covered.is_empty() {
-            self.live().for_each(|span| self.covered_at(span).for_each(|key| keys.push(key)));
+            for span in self.live() {
+                keys.extend(self.covered_at(span));
+            }
         }
         keys
     }
@@ -173,7 +177,9 @@ impl Sequence {
     /// The characters of all covered elements.
     pub(crate) fn all_covered_text(&self) -> String {
         let mut text = String::new();
-        self.all_covered().iter().for_each(|key| text.push(self.covered_character(key)));
+        for key in self.all_covered().iter() {
+            text.push(self.covered_character(key));
+        }
         text
     }
 
@@ -189,7 +195,11 @@ impl Sequence {
 
     /// The places of these dots of a branch, if other dots may stand there. The dots need not be in the sequence.
     fn shared_places(&self, dots: DotRun, branch: &Branch) -> Option<Span> {
-        let index = branch.index_of(dots.first()).filter(|_| self.has_restored || branch.is_restored())?;
+        let index = branch.index_of(dots.first())?;
+        if !self.has_restored && !branch.is_restored() {
+            return None;
+        }
+
         let (branch, index) = branch.place(index);
         Some(Span::new(Point { branch: self.find(branch)?, index }, dots.len() as u32))
     }
@@ -222,7 +232,9 @@ impl Sequence {
             let Some(shown) = meeting.known.filter(|known| !known.is_dead()) else { return };
             for element in each(shown.take(piece.len)) {
                 if sharers.insert(self.dots(&element).first()) {
-                    self.covered_at(element).rev().take(going).for_each(|(_, dot)| _ = sharers.insert(dot));
+                    for (_, dot) in self.covered_at(element).rev().take(going) {
+                        sharers.insert(dot);
+                    }
                 }
             }
         });

@@ -587,11 +587,15 @@ impl Rope {
                 Some(last) => spans[at] = last,
                 None => _ = spans.remove(at),
             }
-            parts.for_each(|part| spans.insert(at, part));
+            for part in parts {
+                spans.insert(at, part);
+            }
             // Neighbours that were kept apart may belong together now. If any are joined, the number of spans falls,
             // and the grave does not count as new.
             let apart = spans.len();
-            (at.saturating_sub(1)..apart.min(at + 2)).rev().for_each(|at| leaf.join(at));
+            for at in (at.saturating_sub(1)..apart.min(at + 2)).rev() {
+                leaf.join(at);
+            }
             is_new = remember && leaf.spans.len() == apart;
         }
 
@@ -616,7 +620,9 @@ impl Rope {
                     let mut short = Self::of(&mut leaf.spans);
                     let mut after = block.leaves.split_off(at + 1);
                     block.leaves.pop();
-                    short.blocks.iter_mut().for_each(|short| block.leaves.append(&mut short.leaves));
+                    for short in &mut short.blocks {
+                        block.leaves.append(&mut short.leaves);
+                    }
                     block.leaves.append(&mut after);
                     continue;
                 }
@@ -661,7 +667,9 @@ impl Rope {
                 long.fill(&leaf.text);
                 let mut after = leaves.split_off(gap.leaf + 1);
                 leaves.pop();
-                long.blocks.iter_mut().for_each(|block| leaves.append(&mut block.leaves));
+                for block in &mut long.blocks {
+                    leaves.append(&mut block.leaves);
+                }
                 leaves.append(&mut after);
             } else {
                 let half = leaf.halve();

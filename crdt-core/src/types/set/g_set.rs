@@ -106,7 +106,9 @@ impl<T: Element> GSet<T> {
     fn entries(&self) -> Entries<'_, T> {
         let mut entries = Entries::with_capacity(self.len());
         for (_, (element, dots)) in self.elements.slots() {
-            dots.iter().for_each(|dot| entries.push(*dot, element));
+            for dot in dots.iter() {
+                entries.push(*dot, element);
+            }
         }
         entries.by_dot()
     }
@@ -205,7 +207,9 @@ impl<T: Element> DotStore for GSet<T> {
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
         for (slot, (_, dots)) in self.elements.slots() {
-            dots.iter().for_each(|dot| visit((*dot).into(), slot));
+            for dot in dots.iter() {
+                visit((*dot).into(), slot);
+            }
         }
     }
 
@@ -270,9 +274,9 @@ impl<T: Element> Canonical for GSet<T> {
             let count = from.count(1)?;
             let elements = from.column::<T>(count)?;
             let mut set = Self::with_seed(from.seed());
-            elements.into_iter().for_each(|element| {
+            for element in elements {
                 set.add(element);
-            });
+            }
             Ok(set)
         })
     }

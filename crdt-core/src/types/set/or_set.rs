@@ -78,7 +78,9 @@ impl Dots {
             Dots::One(dot) => f(*dot),
             Dots::Many(dots) => {
                 f(dots.0);
-                dots.1.iter().for_each(|dot| f(*dot));
+                for dot in dots.1.iter() {
+                    f(*dot);
+                }
             }
         }
     }
@@ -178,7 +180,9 @@ impl<T: Element> Edit<'_, OrSet<T>> {
         let element = element.into();
         let observed = self.view().map_or_default(|set| set.dots_of(&element));
         self.put(element);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
         observed.is_empty()
     }
 
@@ -190,7 +194,9 @@ impl<T: Element> Edit<'_, OrSet<T>> {
         Q: Eq + Hash + ?Sized,
     {
         let observed = self.view().map_or_default(|set| set.dots_of(element));
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
         observed.len()
     }
 

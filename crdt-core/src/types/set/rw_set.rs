@@ -134,7 +134,9 @@ impl<T: Element> Edit<'_, RwSet<T>> {
             None => SmallVec::new(),
         };
         self.put((element, insert));
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        for dot in &observed {
+            self.retire_here(*dot);
+        }
     }
 }
 
@@ -193,7 +195,9 @@ impl<T: Element> DotStore for RwSet<T> {
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
         for (slot, (_, calls)) in self.calls.slots() {
-            calls.iter().for_each(|(dot, _)| visit((*dot).into(), slot));
+            for (dot, _) in calls.iter() {
+                visit((*dot).into(), slot);
+            }
         }
     }
 
@@ -206,7 +210,11 @@ impl<T: Element> DotStore for RwSet<T> {
         if let Some(visibility) = undoing.visibility() {
             match now.and_then(|set| set.calls.get(&*element)) {
                 Some(calls) if *inserts => {
-                    calls.iter().filter(|call| !call.1).for_each(|call| visibility.overrule(call.0))
+                    for (dot, is_insert) in calls.iter() {
+                        if !is_insert {
+                            visibility.overrule(*dot);
+                        }
+                    }
                 }
                 Some(_) => visibility.hidden = Some(crate::state::query::Hidden::Tombstone),
                 None => {}
@@ -224,11 +232,15 @@ impl<T: Element> DotStore for RwSet<T> {
         let mut elements = Vec::with_capacity(entries.len());
         for of_store in &entries {
             let mut of_set = Entries::with_capacity(of_store.len());
-            of_store.iter().for_each(|(dot, element, _)| of_set.push(*dot, *element));
+            for (dot, element, _) in of_store.iter() {
+                of_set.push(*dot, *element);
+            }
             elements.push(of_set.by_dot());
         }
         column::write(&elements, true, to);
-        entries.iter().flatten().for_each(|(.., insert)| to.byte(u8::from(*insert)));
+        for (.., insert) in entries.iter().flatten() {
+            to.byte(u8::from(*insert));
+        }
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -48,7 +48,9 @@ impl<M: Removable> Forest<M> {
                 let data = Some(&data[node as usize]).filter(|data| !data.is_bottom());
                 writing.dot(id, before.replace(id), to);
                 to.varint((graph.edges_of(node).count() as u64) << 1 | u64::from(data.is_some()));
-                graph.edges_of(node).for_each(|edge| writing.edge(id, graph.dot(edge), graph.edge(edge), to));
+                for edge in graph.edges_of(node) {
+                    writing.edge(id, graph.dot(edge), graph.edge(edge), to);
+                }
                 node_data.extend(data);
             }
         }

@@ -186,7 +186,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
         let old: Vec<_> = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).collect();
         self.put(TreeEntry { node, what: What::Edge(new) });
-        old.into_iter().for_each(|dot| self.retire_here(dot));
+        for dot in old {
+            self.retire_here(dot);
+        }
         Ok(())
     }
 

@@ -47,7 +47,8 @@ impl Digit {
             (Some(low), Some(high)) => Some((low & high) + ((low ^ high) >> 1)).filter(|middle| *middle != low),
         };
         let apart = number.map(|number| Self::new(number, dot, false));
-        let choices = [apart.filter(|_| saves_room), beside(low, false), beside(high, true), apart];
+        let preferred = if saves_room { apart } else { None };
+        let choices = [preferred, beside(low, false), beside(high, true), apart];
         let fits = |new: &Self| low.is_none_or(|low| low < new) && high.is_none_or(|high| new < high);
         choices.iter().find_map(|choice| choice.filter(fits))
     }
@@ -69,7 +70,9 @@ impl Position {
                 return Some(Self(digits.into()));
             }
             digits.push(*before?);
-            high = high.filter(|_| before == after);
+            if before != after {
+                high = None;
+            }
         }
         None
     }

@@ -69,7 +69,9 @@ impl LazyShape {
             loose.extend(shape.dependents(graph, graph.id(node)));
         }
 
-        loose.iter().for_each(|node| shape.lift(graph, *node));
+        for node in loose.iter() {
+            shape.lift(graph, *node);
+        }
         change(graph);
         shape.seat_all(graph, loose);
         *self.upkeep.get_mut() += core::mem::take(&mut shape.steps);
@@ -220,7 +222,9 @@ impl Shape {
         loose.retain(|node| graph.exists(*node));
         let rows = loose.iter().fold(self.seats.len(), |rows, node| rows.max(row(*node) + 1));
         self.seats.resize_with(rows, Seat::default);
-        loose.iter().for_each(|node| self.choose(graph, *node, None));
+        for node in loose.iter() {
+            self.choose(graph, *node, None);
+        }
         let is_leaf = |node: u32| self.seats[row(node)].children.is_empty() && self.seats[row(node)].parent != node;
         if !matches!(loose[..], [only] if is_leaf(only)) {
             self.walks += 1;
@@ -229,7 +233,9 @@ impl Shape {
                 self.break_cycles(graph, loose[at], start, &mut loose);
             }
         }
-        loose.into_iter().for_each(|node| self.set_listed(graph, node, true));
+        for node in loose {
+            self.set_listed(graph, node, true);
+        }
     }
 
     /// Gives a node its greatest edge whose parent exists, or makes it a stray (rule 1). With `overruled`, only the
@@ -300,7 +306,9 @@ impl Shape {
             let weight = |at: &usize| self.edge_of(path[*at]).map(|edge| graph.weight(edge));
             let loser = cycle.max_by_key(weight).expect("a cycle has a node");
             node = path[loser];
-            path.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
+            for passed in path.drain(loser..) {
+                self.seats[row(passed)].walk = start;
+            }
             self.set_listed(graph, node, false);
 
             // No edge is below the least one, so overruling that makes the node a stray.

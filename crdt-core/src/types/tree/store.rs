@@ -28,7 +28,9 @@ const DOT_WEIGHT: usize = 24;
 impl<M: Removable> Forest<M> {
     /// Visits the entries of one node, its births first.
     pub(super) fn visit_node(&self, node: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
-        self.graph.edges_of(node).for_each(|edge| visit(self.graph.dot(edge).into(), (node, self.place_of(edge))));
+        for edge in self.graph.edges_of(node) {
+            visit(self.graph.dot(edge).into(), (node, self.place_of(edge)));
+        }
         self.data[node as usize].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
     }
 
@@ -128,7 +130,9 @@ impl<M: Removable> Forest<M> {
             }
             // Decide whether the edge is a move that has lost, unless the query is only about what is around it.
             Query::Visibility(visibility) if visibility.detail > Detail::Around => {
-                node.into_iter().for_each(|node| self.judge(node, edge, visibility))
+                if let Some(node) = node {
+                    self.judge(node, edge, visibility);
+                }
             }
             // A copy of an edge competes with all edges of its node.
             Query::Copies(copies) => copies.rivals = node.map(|node| edges(node).collect()),
@@ -269,7 +273,9 @@ impl<M: Removable> DotStore for Forest<M> {
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
-        self.graph.nodes.slots().for_each(|(node, _)| self.visit_node(node, visit));
+        for (node, _) in self.graph.nodes.slots() {
+            self.visit_node(node, visit);
+        }
     }
 
     fn locate(&self, dots: DotRun, (node, place): &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
@@ -332,7 +338,8 @@ impl<M: Removable> DotStore for Forest<M> {
                 visibility.hidden = Some(Hidden::Removed);
                 visibility.origin = Some(*node);
                 visibility.lacks_item = true;
-                if let Some(birth) = Self::new_birth(now.filter(|_| visibility.detail == Detail::All), *node) {
+                let tree = if visibility.detail == Detail::All { now } else { None };
+                if let Some(birth) = Self::new_birth(tree, *node) {
                     *what = What::Edge(birth);
                 }
                 return;
@@ -348,7 +355,11 @@ impl<M: Removable> DotStore for Forest<M> {
             }
             What::Edge(edge) => match &mut undoing.query {
                 Query::Identity(identity) => identity.key = Some([0; 3]),
-                query => now.into_iter().for_each(|tree| tree.answer(*node, edge, query)),
+                query => {
+                    if let Some(tree) = now {
+                        tree.answer(*node, edge, query);
+                    }
+                }
             },
         }
     }

@@ -91,8 +91,12 @@ impl<V: Removable> Dated<V> {
 
     /// Adds the dots of all entries, including the touches.
     pub(super) fn add_dots_to(&self, dots: &mut DotSet) {
-        self.parts.iter().for_each(|part| _ = dots.union_with(&part.dots));
-        self.touches().inspect(|touches| touches.add_dots_to(dots));
+        for part in self.parts.iter() {
+            dots.union_with(&part.dots);
+        }
+        if let Some(touches) = self.touches() {
+            touches.add_dots_to(dots);
+        }
     }
 
     /// Returns the store for the entries with this inner key, which is this one or that of the touches, and their
@@ -322,7 +326,9 @@ impl<V: Removable> DotStore for Dated<V> {
 
     fn forget_removed(&mut self) {
         self.value.forget_removed();
-        self.touches.iter_mut().for_each(|touches| touches.forget_removed());
+        if let Some(touches) = &mut self.touches {
+            touches.forget_removed();
+        }
     }
 
     fn entry(&self, dot: Dot, place: &Self::Place) -> Self::Entry {

@@ -57,8 +57,12 @@ fn part(of: &Part<'_>, sign: usize) -> String {
             Vec::from_iter((0..).zip(items).map(item)).join("\n")
         }
         Part::Wrapped(Wrapper::Item(tick), ref children) => {
-            let tick = tick.filter(|_| matches!(children.first(), Some(Part::Paragraph(_))));
-            String::from(tick.map_or("", |is_done| if is_done { "[x] " } else { "[ ] " })) + &parts(children)
+            let checkbox = match (tick, children.first()) {
+                (Some(true), Some(Part::Paragraph(_))) => "[x] ",
+                (Some(false), Some(Part::Paragraph(_))) => "[ ] ",
+                _ => "",
+            };
+            String::from(checkbox) + &parts(children)
         }
         Part::Paragraph([]) => BLANK.into(),
         Part::Paragraph(content) => line(content),

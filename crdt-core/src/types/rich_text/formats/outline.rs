@@ -35,7 +35,9 @@ pub(super) enum Part<'a> {
 
 pub(super) fn of(blocks: &[Block]) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
-    blocks.iter().for_each(|block| add(&mut parts, &wrappers(&block.attrs), block));
+    for block in blocks.iter() {
+        add(&mut parts, &wrappers(&block.attrs), block);
+    }
     parts
 }
 
@@ -154,7 +156,10 @@ pub(super) fn marks_of(inline: &Inline) -> [Option<&str>; 6] {
 }
 
 pub(super) fn image_of(embed: &Attrs) -> Option<&str> {
-    safe_url(as_text(embed.get("src").or(embed.get("url"))), true).filter(|_| kind_of(embed) == "image")
+    if kind_of(embed) != "image" {
+        return None;
+    }
+    safe_url(as_text(embed.get("src").or(embed.get("url"))), true)
 }
 
 /// Returns the URL if it cannot run a script: it is relative, has a harmless scheme, or is the data of an image where
