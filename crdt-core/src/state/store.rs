@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path};
 use crate::data::shape::{Shape, Type};
 use crate::state::marks::KeyMark;
@@ -472,6 +473,29 @@ impl Place for u32 {
 }
 
 impl<P: Place> Place for (u32, P) {
+    const AXES: u8 = 1 + P::AXES;
+
+    #[inline]
+    fn along(&self, axis: u8, steps: u32) -> Self {
+        let (slot, inner) = self;
+        if axis == Self::AXES { (slot.wrapping_add(steps), inner.clone()) } else { (*slot, inner.along(axis, steps)) }
+    }
+
+    fn is_move(&self) -> bool {
+        self.1.is_move()
+    }
+}
+
+impl Place for SlotId {
+    const AXES: u8 = 1;
+
+    #[inline]
+    fn along(&self, axis: u8, steps: u32) -> Self {
+        Self::new(self.number().along(axis, steps))
+    }
+}
+
+impl<P: Place> Place for (SlotId, P) {
     const AXES: u8 = 1 + P::AXES;
 
     #[inline]

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::clock::dot::{Dot, DotRun};
-use crate::collections::slab::Slab;
+use crate::collections::slab::{Slab, SlotId};
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 
@@ -29,20 +29,20 @@ impl<T> Siblings<T> {
         self.entries.len()
     }
 
-    pub(crate) fn insert(&mut self, dot: Dot, entry: T) -> u32 {
+    pub(crate) fn insert(&mut self, dot: Dot, entry: T) -> SlotId {
         self.entries.insert((dot, entry))
     }
 
-    pub(crate) fn remove(&mut self, slot: u32) {
+    pub(crate) fn remove(&mut self, slot: SlotId) {
         self.entries.remove(slot);
     }
 
-    pub(crate) fn get(&self, slot: u32) -> &T {
+    pub(crate) fn get(&self, slot: SlotId) -> &T {
         &self.entries.get(slot).1
     }
 
     /// Replaces the entry in a slot and its dot, and returns the old entry. It lets a register be overwritten in place.
-    pub(crate) fn swap(&mut self, slot: u32, dot: Dot, entry: T) -> T {
+    pub(crate) fn swap(&mut self, slot: SlotId, dot: Dot, entry: T) -> T {
         core::mem::replace(self.entries.get_mut(slot), (dot, entry)).1
     }
 
@@ -51,7 +51,7 @@ impl<T> Siblings<T> {
         self.entries.iter().map(|(_, entry)| entry)
     }
 
-    pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         for (slot, (dot, _)) in self.entries.iter() {
             visit((*dot).into(), slot);
         }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use crate::codec::DEPTH_MAX;
+use crate::collections::slab::SlotId;
 use crate::value::Element;
 
 /// A key above this many bytes is worth a mark.
@@ -19,13 +20,13 @@ pub(crate) struct Twins(Vec<Option<Arc<AtomicU32>>>);
 
 impl Twins {
     #[inline]
-    fn mark(&self, slot: u32) -> Option<&Arc<AtomicU32>> {
-        self.0.get(slot as usize)?.as_ref()
+    fn mark(&self, slot: SlotId) -> Option<&Arc<AtomicU32>> {
+        self.0.get(slot.index())?.as_ref()
     }
 
-    fn set(&mut self, slot: u32, mark: Arc<AtomicU32>) {
-        self.0.resize(self.0.len().max(slot as usize + 1), None);
-        self.0[slot as usize] = Some(mark);
+    fn set(&mut self, slot: SlotId, mark: Arc<AtomicU32>) {
+        self.0.resize(self.0.len().max(slot.index() + 1), None);
+        self.0[slot.index()] = Some(mark);
     }
 
     /// Returns true if a key is long enough to be tracked here instead of being hashed for each entry.
@@ -34,31 +35,31 @@ impl Twins {
     }
 
     /// Registers a new long key in this slot, with a mark that no other slot has yet.
-    pub(crate) fn insert(&mut self, slot: u32) {
+    pub(crate) fn insert(&mut self, slot: SlotId) {
         self.set(slot, Arc::default());
     }
 
     /// The slot is free.
     #[inline]
-    pub(crate) fn remove(&mut self, slot: u32) {
-        if let Some(mark) = self.0.get_mut(slot as usize) {
+    pub(crate) fn remove(&mut self, slot: SlotId) {
+        if let Some(mark) = self.0.get_mut(slot.index()) {
             *mark = None;
         }
     }
 
     /// The slot here that is known to have the key of a slot of another map.
     #[inline]
-    pub(crate) fn find(&self, other: &Self, theirs: u32) -> Option<u32> {
+    pub(crate) fn find(&self, other: &Self, theirs: SlotId) -> Option<SlotId> {
         let mark = other.mark(theirs)?;
-        let slot = mark.load(Relaxed);
+        let slot = SlotId::new(mark.load(Relaxed));
         Arc::ptr_eq(self.mark(slot)?, mark).then_some(slot)
     }
 
     /// Notes that a slot here has the key of a slot of another map.
     #[inline]
-    pub(crate) fn pair(&mut self, slot: u32, other: &Self, theirs: u32) {
+    pub(crate) fn pair(&mut self, slot: SlotId, other: &Self, theirs: SlotId) {
         if let Some(mark) = other.mark(theirs) {
-            mark.store(slot, Relaxed);
+            mark.store(slot.number(), Relaxed);
             self.set(slot, mark.clone());
         }
     }

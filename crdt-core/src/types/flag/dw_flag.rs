@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use crate::Edit;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Observed, Path};
 use crate::state::query::Undoing;
 use crate::state::store::DotStore;
@@ -78,7 +79,7 @@ impl Edit<'_, DwFlag> {
 
 impl DotStore for DwFlag {
     type Entry = bool;
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::DwFlag;
@@ -93,21 +94,21 @@ impl DotStore for DwFlag {
         self.calls.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, enable: bool) -> u32 {
+    fn graft(&mut self, dot: Dot, enable: bool) -> SlotId {
         self.disables += u32::from(!enable);
         self.calls.insert(dot, enable)
     }
 
-    fn prune(&mut self, _: Dot, slot: &u32) {
+    fn prune(&mut self, _: Dot, slot: &SlotId) {
         self.disables -= u32::from(!self.calls.get(*slot));
         self.calls.remove(*slot);
     }
 
-    fn entry(&self, _: Dot, slot: &u32) -> bool {
+    fn entry(&self, _: Dot, slot: &SlotId) -> bool {
         *self.calls.get(*slot)
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         self.calls.visit(visit);
     }
 

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use crate::Edit;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Observed, Path};
 use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
@@ -76,7 +77,7 @@ impl Edit<'_, EwFlag> {
 
 impl DotStore for EwFlag {
     type Entry = ();
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::EwFlag;
@@ -91,7 +92,7 @@ impl DotStore for EwFlag {
         self.enables.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, (): ()) -> u32 {
+    fn graft(&mut self, dot: Dot, (): ()) -> SlotId {
         self.enables.insert(dot, ())
     }
 
@@ -105,13 +106,13 @@ impl DotStore for EwFlag {
         Some(())
     }
 
-    fn prune(&mut self, _: Dot, slot: &u32) {
+    fn prune(&mut self, _: Dot, slot: &SlotId) {
         self.enables.remove(*slot);
     }
 
-    fn entry(&self, _: Dot, _: &u32) {}
+    fn entry(&self, _: Dot, _: &SlotId) {}
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         self.enables.visit(visit);
     }
 

@@ -1,6 +1,7 @@
 //! What is written of an item.
 
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::state::store::Place;
 use crate::types::sequence::{Branch, Name};
 
@@ -57,8 +58,8 @@ pub enum ItemPlace<P> {
     /// The item was inserted.
     Inserted,
     /// The item stays, though its insertion was removed.
-    Kept(u32),
-    /// The item was moved, into the branch in this slot.
+    Kept(SlotId),
+    /// The item was moved, into the branch with this handle.
     Moved(u32),
     /// A place in the item's data.
     Data(P),

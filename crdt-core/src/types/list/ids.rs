@@ -13,6 +13,7 @@ use crate::clock::by_id;
 use crate::clock::dot::Dot;
 use crate::collections::hash;
 use crate::collections::keyed::Found;
+use crate::collections::slab::SlotId;
 use crate::collections::small::HashTable;
 use crate::state::store::Removable;
 use crate::types::sequence::Point;
@@ -25,19 +26,19 @@ const SCANNED_MAX: usize = 4;
 pub(super) struct SlotsById(HashTable<Found>);
 
 /// Returns the entry of the table for an item: its slot, and the low half of the hash of its id.
-fn table_entry(id: Dot, slot: u32, seed: u64) -> Found {
-    Found { half: hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot }
+fn table_entry(id: Dot, slot: SlotId, seed: u64) -> Found {
+    Found::new(hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot)
 }
 
 impl SlotsById {
-    fn insert(&mut self, id: Dot, slot: u32, seed: u64) {
+    fn insert(&mut self, id: Dot, slot: SlotId, seed: u64) {
         let entry = table_entry(id, slot, seed);
         self.0.insert_unique(entry.hash(), entry, Found::hash);
     }
 
     /// Removes the entry of an item, if there is one, and frees the table once it is empty.
-    pub(super) fn remove(&mut self, id: Dot, slot: u32, seed: u64) {
-        if let Ok(entry) = self.0.find_entry(table_entry(id, slot, seed).hash(), |other| other.slot == slot) {
+    pub(super) fn remove(&mut self, id: Dot, slot: SlotId, seed: u64) {
+        if let Ok(entry) = self.0.find_entry(table_entry(id, slot, seed).hash(), |other| other.slot_id() == slot) {
             entry.remove();
         }
         if self.0.is_empty() {
@@ -59,10 +60,10 @@ impl SlotsById {
 
 impl<M: Removable> Items<M> {
     /// Returns the slot of the item with this id, or `None` if the list does not show such an item.
-    pub(super) fn slot_by_id(&self, id: Dot) -> Option<u32> {
+    pub(super) fn slot_by_id(&self, id: Dot) -> Option<SlotId> {
         // Two items have one id only if two replicas write under one id. Then the first in the list counts.
-        let first = Cell::new(None::<(u32, Point)>);
-        let consider = |slot: u32| {
+        let first = Cell::new(None::<(SlotId, Point)>);
+        let consider = |slot: SlotId| {
             if let Some(place) = self.items.at(slot).1.place
                 && self.id_of(slot) == id
                 && first.get().is_none_or(|(_, other)| self.order().compare(place, other).is_lt())
@@ -78,9 +79,11 @@ impl<M: Removable> Items<M> {
             }
         } else {
             // The predicate always returns false, so that the search visits every item with this hash.
-            let wanted = table_entry(id, 0, self.items.seed());
+            let wanted = table_entry(id, SlotId::FIRST, self.items.seed());
             table.find(wanted.hash(), |other| {
-                (other.half == wanted.half).then(|| consider(other.slot));
+                if other.half == wanted.half {
+                    consider(other.slot_id());
+                }
                 false
             });
         }
@@ -89,7 +92,7 @@ impl<M: Removable> Items<M> {
 
     /// Indexes the item that was put into a slot just now. A list without an index gets one for all its items, once it
     /// is too long to be scanned.
-    pub(super) fn note_id(&mut self, slot: u32) {
+    pub(super) fn note_id(&mut self, slot: SlotId) {
         if self.slots_by_id.0.is_empty() {
             self.index_all();
         } else {

@@ -2,6 +2,7 @@
 
 use crate::ReplicaId;
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::collections::small::BTreeMap;
 use crate::types::sequence::Point;
 
@@ -13,9 +14,9 @@ use crate::types::sequence::Point;
 #[derive(Clone, Default)]
 pub(super) struct Moves {
     /// By the slot of the item, whether the place is free, and the dot of the move. So the one that counts is the last.
-    places: BTreeMap<(u32, bool, Dot), Point>,
+    places: BTreeMap<(SlotId, bool, Dot), Point>,
     /// The slot of the item that was moved to a place.
-    items: BTreeMap<Point, u32>,
+    items: BTreeMap<Point, SlotId>,
 }
 
 impl Moves {
@@ -23,7 +24,7 @@ impl Moves {
         self.items.is_empty()
     }
 
-    pub(super) fn insert(&mut self, item: u32, place: Point, dot: Dot, is_free: bool) {
+    pub(super) fn insert(&mut self, item: SlotId, place: Point, dot: Dot, is_free: bool) {
         self.places.insert((item, is_free, dot), place);
         self.items.insert(place, item);
     }
@@ -36,7 +37,7 @@ impl Moves {
     }
 
     /// Notes whether a place is free. Returns the slot of the item that was moved there, if any.
-    pub(super) fn set_free(&mut self, place: Point, dot: Dot, is_free: bool) -> Option<u32> {
+    pub(super) fn set_free(&mut self, place: Point, dot: Dot, is_free: bool) -> Option<SlotId> {
         let item = *self.items.get(&place)?;
         self.places.remove(&(item, !is_free, dot));
         self.places.insert((item, is_free, dot), place);
@@ -44,33 +45,33 @@ impl Moves {
     }
 
     /// The slot of the item that was moved to a place.
-    pub(super) fn item_at(&self, place: Point) -> Option<u32> {
+    pub(super) fn item_at(&self, place: Point) -> Option<SlotId> {
         self.items.get(&place).copied()
     }
 
     /// Where an item was moved to, if a move counts.
-    pub(super) fn place_of(&self, item: u32) -> Option<Point> {
+    pub(super) fn place_of(&self, item: SlotId) -> Option<Point> {
         let ((_, is_free, _), place) = self.places.range(all_of(item)).next_back()?;
         is_free.then_some(*place)
     }
 
     /// All moves of an item.
-    pub(super) fn of(&self, item: u32) -> impl Iterator<Item = (Dot, Point)> {
+    pub(super) fn of(&self, item: SlotId) -> impl Iterator<Item = (Dot, Point)> {
         self.places.range(all_of(item)).map(|((.., dot), place)| (*dot, *place))
     }
 
     /// All moves, each with the slot of its item.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, Dot, Point)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (SlotId, Dot, Point)> {
         self.places.iter().map(|((item, _, dot), place)| (*item, *dot, *place))
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
         // Nodes of the trees are two thirds full.
-        self.items.len() * (size_of::<((u32, bool, Dot), Point)>() + size_of::<(Point, u32)>()) * 3 / 2
+        self.items.len() * (size_of::<((SlotId, bool, Dot), Point)>() + size_of::<(Point, SlotId)>()) * 3 / 2
     }
 }
 
-fn all_of(item: u32) -> core::ops::Range<(u32, bool, Dot)> {
+fn all_of(item: SlotId) -> core::ops::Range<(SlotId, bool, Dot)> {
     let first = Dot::known(ReplicaId::from_u128(0), 1);
-    (item, false, first)..(item + 1, false, first)
+    (item, false, first)..(item.wrapping_add(1), false, first)
 }

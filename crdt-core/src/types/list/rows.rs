@@ -14,6 +14,7 @@ use super::items::{Item, Items};
 use super::rule::Rule;
 use crate::Edit;
 use crate::clock::dot::DotRun;
+use crate::collections::slab::SlotId;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times};
 use crate::state::store::{DotStore, Removable};
@@ -127,7 +128,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// Marks the item in a slot as inserted, which takes one dot, and reads its data from the rows.
-    fn fill_item(&mut self, slot: u32, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
+    fn fill_item(&mut self, slot: SlotId, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
         let item = self.items.at_mut(slot);
         item.is_inserted = true;
         visit(row.take_dots(1), (slot, ItemPlace::Inserted));

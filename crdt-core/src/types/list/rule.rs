@@ -14,6 +14,7 @@ use super::items::Items;
 use crate::Edit;
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
+use crate::collections::slab::SlotId;
 use crate::state::query::{Near, Query, Removal, Reveal};
 use crate::state::store::{DotStore, Removable};
 use crate::types::json::tuple::tuple_len;
@@ -54,7 +55,7 @@ impl Rule {
 pub(crate) type Remains = Vec<(Dot, DotRun)>;
 
 impl<M: Removable> Items<M> {
-    pub(super) fn rule_of(&self, slot: u32) -> Rule {
+    pub(super) fn rule_of(&self, slot: SlotId) -> Rule {
         Rule::of(self.order().branch(self.items.at(slot).0.branch))
     }
 
@@ -64,7 +65,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// The slot of the value that a reader sees, if this list is under a key of a whole map.
-    pub(super) fn winner(&self) -> Option<u32> {
+    pub(super) fn winner(&self) -> Option<SlotId> {
         self.slots_from(self.len().checked_sub(1)?).next().filter(|slot| self.rule_of(*slot) == Rule::Value)
     }
 
@@ -88,7 +89,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// Whether a reader sees the data of an item.
-    pub(super) fn shows(&self, slot: u32) -> bool {
+    pub(super) fn shows(&self, slot: SlotId) -> bool {
         match self.rule_of(slot) {
             Rule::EditWins => true,
             Rule::Whole => self.items.at(slot).1.place.is_some(),

@@ -20,6 +20,7 @@ use super::{BareMap, GMap};
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::dots_of;
@@ -111,7 +112,7 @@ use crate::{Edit, EditError, Timestamp, Value};
 pub struct ExpiringMap<K: Element, V: Removable> {
     values: GMap<K, Dated<V>>,
     /// The deadline and the slot of each key. Every change of a store passes through `graft` or `prune`, which update this.
-    by_deadline: BTreeSet<(u64, u32)>,
+    by_deadline: BTreeSet<(u64, SlotId)>,
 }
 
 impl<K: Element, V: Removable> ExpiringMap<K, V> {
@@ -186,12 +187,12 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
     }
 
     /// Iterates over the slots of the keys that have expired at `now`, earliest deadline first.
-    fn expired_slots(&self, now: Timestamp) -> impl Iterator<Item = u32> {
-        self.by_deadline.range(..=(now.ms(), u32::MAX)).map(|(_, slot)| *slot)
+    fn expired_slots(&self, now: Timestamp) -> impl Iterator<Item = SlotId> {
+        self.by_deadline.range(..=(now.ms(), SlotId::LAST)).map(|(_, slot)| *slot)
     }
 
     /// Returns the value and the deadlines of the key in a slot, expired or not.
-    fn at(&self, slot: u32) -> &Dated<V> {
+    fn at(&self, slot: SlotId) -> &Dated<V> {
         self.values.values.at(slot).1
     }
 
@@ -203,7 +204,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
 
     /// Updates the index after entries were added to the key in a slot. If its deadline has changed, the former one is
     /// removed. That one is not recorded, so each candidate for it is tried.
-    fn index_graft(&mut self, slot: u32) {
+    fn index_graft(&mut self, slot: SlotId) {
         let dated = self.values.values.at(slot).1;
         let latest = dated.deadline_ms();
 
@@ -218,7 +219,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
     }
 
     /// Runs `prune`, which takes entries out of one slot, and updates the index.
-    fn index_prune(&mut self, slot: u32, prune: impl FnOnce(&mut GMap<K, Dated<V>>)) {
+    fn index_prune(&mut self, slot: SlotId, prune: impl FnOnce(&mut GMap<K, Dated<V>>)) {
         let len = self.values.len();
         let before = self.at(slot).deadline_ms();
         prune(&mut self.values);
@@ -342,7 +343,7 @@ impl<K: Element, V: Removable> Default for ExpiringMap<K, V> {
 
 impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
     type Entry = (K, (u64, V::Entry));
-    type Place = (u32, DatedPlace<V::Place>);
+    type Place = (SlotId, DatedPlace<V::Place>);
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
@@ -468,7 +469,7 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
 
     fn heap_bytes(&self) -> usize {
         // The nodes of a B-tree are about half full.
-        self.values.heap_bytes() + 2 * self.by_deadline.len() * size_of::<(u64, u32)>()
+        self.values.heap_bytes() + 2 * self.by_deadline.len() * size_of::<(u64, SlotId)>()
     }
 }
 

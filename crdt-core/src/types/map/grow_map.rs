@@ -13,6 +13,7 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::bytes::read_store;
 use crate::state::query::Undoing;
@@ -122,7 +123,7 @@ impl<K: Element, V: DotStore> GMap<K, V> {
     /// Returns the slot of a key, and inserts the value that `make` returns if the key is new. A new long key is
     /// registered with [`Twins`], so that copies can find it without hashing it again.
     #[inline]
-    fn slot_or(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
+    fn slot_or(&mut self, key: K, make: impl FnOnce() -> V) -> SlotId {
         let before = self.len();
         let slot = self.values.slot_or_insert_with(key, make);
         if self.len() > before && Twins::is_long(self.values.at(slot).0) {
@@ -133,7 +134,7 @@ impl<K: Element, V: DotStore> GMap<K, V> {
 
     /// Calls `add` with the slot and the value under a key, so that it adds entries. The key is created if necessary,
     /// and dropped again if its value stays empty.
-    pub(super) fn add_under<R>(&mut self, key: K, add: impl FnOnce(u32, &mut V) -> R) -> R {
+    pub(super) fn add_under<R>(&mut self, key: K, add: impl FnOnce(SlotId, &mut V) -> R) -> R {
         let seed = self.values.seed();
         let slot = self.slot_or(key, || V::with_seed(seed));
         let added = add(slot, self.values.at_mut(slot));
@@ -141,7 +142,7 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         added
     }
 
-    fn drop_if_empty(&mut self, slot: u32) {
+    fn drop_if_empty(&mut self, slot: SlotId) {
         let value = self.values.at_mut(slot);
         if value.is_bottom() {
             // Free the memory of the value, which stays in its slot until that is used again.
@@ -177,7 +178,7 @@ impl<K: Element, V: DotStore> Default for GMap<K, V> {
 
 impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     type Entry = (K, V::Entry);
-    type Place = (u32, V::Place);
+    type Place = (SlotId, V::Place);
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::GMap;

@@ -12,6 +12,7 @@ use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Enco
 use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
+use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, SmallVec, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::{Hidden, Undoing};
@@ -60,7 +61,7 @@ pub struct LwwMap<K: Element, T: Element> {
     /// Those that no later write has seen, by dot.
     writes: Large<Keyed<K, Ordered<Write<T>>>>,
     /// The slots of keys with so many concurrent writes that their winner is not looked for at each further one.
-    crowded: Option<Box<Ordered<u32>>>,
+    crowded: Option<Box<Ordered<SlotId>>>,
     /// How many of the other keys have a value.
     present: u32,
 }
@@ -97,7 +98,7 @@ impl<K: Element, T: Element> LwwMap<K, T> {
         self.writes.get(key).and_then(|writes| value(writes))
     }
 
-    fn put_write(&mut self, slot: u32, write: Write<T>) {
+    fn put_write(&mut self, slot: SlotId, write: Write<T>) {
         self.count(slot, -1);
         let writes = self.writes.at_mut(slot);
         writes.insert(writes.find(|other| other.dot < write.dot), write);
@@ -105,7 +106,7 @@ impl<K: Element, T: Element> LwwMap<K, T> {
     }
 
     /// Adds a key to the counts, or with a `sign` of -1 takes it out.
-    fn count(&mut self, slot: u32, sign: i32) {
+    fn count(&mut self, slot: SlotId, sign: i32) {
         let (_, writes) = self.writes.at(slot);
         if writes.iter().nth(COUNTED_WRITES_MAX).is_some() {
             let crowded = self.crowded.get_or_insert_default();
@@ -182,7 +183,7 @@ impl<K: Element, T: Element> Default for LwwMap<K, T> {
 
 impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     type Entry = (K, Timestamp, Option<T>);
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::LwwMap;
@@ -197,7 +198,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         self.writes.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, (key, stamp, value): Self::Entry) -> u32 {
+    fn graft(&mut self, dot: Dot, (key, stamp, value): Self::Entry) -> SlotId {
         let slot = self.writes.slot_or_insert_with(key, Ordered::default);
         self.put_write(slot, Write { dot, stamp, value });
         slot
@@ -229,7 +230,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         Some(())
     }
 
-    fn prune(&mut self, dot: Dot, slot: &u32) {
+    fn prune(&mut self, dot: Dot, slot: &SlotId) {
         self.count(*slot, -1);
         let writes = self.writes.at_mut(*slot);
         writes.remove(writes.find(|write| write.dot < dot));
@@ -240,13 +241,13 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         }
     }
 
-    fn entry(&self, dot: Dot, slot: &u32) -> Self::Entry {
+    fn entry(&self, dot: Dot, slot: &SlotId) -> Self::Entry {
         let (key, writes) = self.writes.at(*slot);
         let write = writes.get(writes.find(|write| write.dot < dot)).expect("a live dot has an entry");
         (key.clone(), write.stamp, write.value.clone())
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         for (slot, (_, writes)) in self.writes.slots() {
             for write in writes.iter() {
                 visit(write.dot.into(), slot);

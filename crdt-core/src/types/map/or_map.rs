@@ -14,6 +14,7 @@ use self::value::Marked;
 pub use self::value::MarkedEntry;
 use super::GMap;
 use crate::Edit;
+use crate::collections::slab::SlotId;
 use crate::state::edit::dots_of;
 use crate::state::store::{DotStore, Removable};
 use crate::value::Element;
@@ -83,7 +84,7 @@ use crate::value::Element;
 pub struct OrMap<K: Element, V: Removable> {
     values: Values<K, V>,
     /// The slots of the keys that hold only hidden edits.
-    removed: BTreeSet<u32>,
+    removed: BTreeSet<SlotId>,
 }
 
 type Values<K, V> = GMap<K, Marked<V>>;
@@ -184,7 +185,7 @@ impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
 
     /// Removes all keys that this replica has seen. Returns how many entries that removed.
     pub fn clear(&mut self) -> usize {
-        let key_in = |map: &OrMap<K, V>, slot: &u32| map.values.values.at(*slot).0.clone();
+        let key_in = |map: &OrMap<K, V>, slot: &SlotId| map.values.values.at(*slot).0.clone();
         let removed =
             self.view().map_or_default(|map| Vec::from_iter(map.removed.iter().map(|slot| key_in(map, slot))));
         for key in removed {

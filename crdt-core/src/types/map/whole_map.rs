@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 use super::GMap;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::patch::Written;
 use crate::state::query::Undoing;
@@ -63,9 +64,9 @@ use crate::{Edit, List};
 pub struct WholeMap<K: Element, V: Removable> {
     keys: Keys<K, V>,
     /// The slots of the keys that have no value to show.
-    vacant: BTreeSet<u32>,
+    vacant: BTreeSet<SlotId>,
     /// The slots of the keys that have something to sweep.
-    unswept: BTreeSet<u32>,
+    unswept: BTreeSet<SlotId>,
 }
 
 /// See `list/rule.rs`.
@@ -125,9 +126,9 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
     }
 
     /// Notes what has become of the key in a slot.
-    fn index(&mut self, slot: u32, is_stored: bool) {
+    fn index(&mut self, slot: SlotId, is_stored: bool) {
         let values = is_stored.then(|| self.keys.values.at(slot).1);
-        let note = |slots: &mut BTreeSet<u32>, is_in| if is_in { slots.insert(slot) } else { slots.remove(&slot) };
+        let note = |slots: &mut BTreeSet<SlotId>, is_in| if is_in { slots.insert(slot) } else { slots.remove(&slot) };
         note(&mut self.vacant, values.is_some_and(|values| values.value().is_none()));
         note(&mut self.unswept, values.is_some_and(List::has_remains_of_values));
     }
@@ -334,7 +335,7 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
     }
 
     fn heap_bytes(&self) -> usize {
-        self.keys.heap_bytes() + 2 * size_of::<u32>() * (self.vacant.len() + self.unswept.len())
+        self.keys.heap_bytes() + 2 * size_of::<SlotId>() * (self.vacant.len() + self.unswept.len())
     }
 }
 

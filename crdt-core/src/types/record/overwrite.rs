@@ -3,6 +3,7 @@
 use super::document::{Name, Nodes};
 use super::{Document, Node, NodePlace};
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::state::edit::overwrite::{Overwrite, Write};
 use crate::types::list::ItemPlace;
 use crate::types::tree::TreePlace;
@@ -11,7 +12,12 @@ use crate::{Edit, Timestamp, Value};
 /// Replaces one write of a register by `write` with the new `dot`, and returns the old write. The place of that write
 /// has the slot at each level, so no key is looked up on the way down. See
 /// [`Swap`](crate::state::edit::overwrite::Swap).
-pub(crate) fn swap<K: Name>(nodes: &mut Nodes<K>, (slot, place): &(u32, NodePlace), dot: Dot, write: Write) -> Write {
+pub(crate) fn swap<K: Name>(
+    nodes: &mut Nodes<K>,
+    (slot, place): &(SlotId, NodePlace),
+    dot: Dot,
+    write: Write,
+) -> Write {
     match (nodes.node_in_slot(*slot), place) {
         (Node::LwwRegister(register), NodePlace::LwwRegister(slot)) => register.swap(*slot, dot, write),
         // A write is a time and a value. This register keeps no time, so the given one is returned.

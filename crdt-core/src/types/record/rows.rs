@@ -14,13 +14,14 @@ use super::{Document, Node, NodeEntry, NodePlace};
 use crate::Value;
 use crate::clock::dot::DotRun;
 use crate::codec::Kind;
+use crate::collections::slab::SlotId;
 use crate::state::marks::KeyMark;
 use crate::state::rows::{RowReader, Tag};
 use crate::types::json::rows::content_id;
 use crate::types::json::tuple::fixed_name;
 use crate::types::list::ItemEntry;
 
-type Visit<'v> = &'v mut dyn FnMut(DotRun, (u32, NodePlace));
+type Visit<'v> = &'v mut dyn FnMut(DotRun, (SlotId, NodePlace));
 
 impl Document {
     /// Adds a field whose name and tag were read.
@@ -106,7 +107,7 @@ impl<K: Name> Nodes<K> {
 }
 
 /// Reads the numbers of a tuple, and adds them to a list as items with fixed ids; see `json/tuple.rs`.
-fn add_tuple(slot: u32, node: &mut Node, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+fn add_tuple(slot: SlotId, node: &mut Node, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
     let (Node::List(list), Value::List(numbers)) = (node, row.element()?) else { return None };
     let len = numbers.len();
 

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use super::MvRegister;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Observed, Path};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
@@ -206,7 +207,7 @@ fn field_paths(value: &Value) -> BTreeSet<Vec<&str>> {
 
 impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
     type Entry = Value;
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::MvRegister;
@@ -221,7 +222,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
         self.register.is_bottom()
     }
 
-    fn graft(&mut self, dot: Dot, value: Value) -> u32 {
+    fn graft(&mut self, dot: Dot, value: Value) -> SlotId {
         self.register.graft(dot, value)
     }
 
@@ -241,15 +242,15 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
         Some(())
     }
 
-    fn prune(&mut self, dot: Dot, slot: &u32) {
+    fn prune(&mut self, dot: Dot, slot: &SlotId) {
         self.register.prune(dot, slot);
     }
 
-    fn entry(&self, dot: Dot, slot: &u32) -> Value {
+    fn entry(&self, dot: Dot, slot: &SlotId) -> Value {
         self.register.entry(dot, slot)
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         self.register.visit(visit);
     }
 

@@ -8,6 +8,7 @@ use crate::Edit;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
 use crate::state::query::Undoing;
@@ -87,7 +88,7 @@ impl<T: Element> MvRegister<T> {
 
     /// Puts another write into the slot of a value, and returns the value that was there. An edit overwrites a register
     /// in place with it, which saves adding one entry and removing another.
-    pub(crate) fn swap(&mut self, slot: u32, dot: Dot, value: T) -> T {
+    pub(crate) fn swap(&mut self, slot: SlotId, dot: Dot, value: T) -> T {
         self.siblings.swap(slot, dot, value)
     }
 
@@ -150,7 +151,7 @@ impl<T: Element> Default for MvRegister<T> {
 
 impl<T: Element> DotStore for MvRegister<T> {
     type Entry = T;
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::MvRegister;
@@ -165,7 +166,7 @@ impl<T: Element> DotStore for MvRegister<T> {
         self.siblings.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, value: T) -> u32 {
+    fn graft(&mut self, dot: Dot, value: T) -> SlotId {
         self.siblings.insert(dot, value)
     }
 
@@ -190,15 +191,15 @@ impl<T: Element> DotStore for MvRegister<T> {
         Some(())
     }
 
-    fn prune(&mut self, _: Dot, slot: &u32) {
+    fn prune(&mut self, _: Dot, slot: &SlotId) {
         self.siblings.remove(*slot);
     }
 
-    fn entry(&self, _: Dot, slot: &u32) -> T {
+    fn entry(&self, _: Dot, slot: &SlotId) -> T {
         self.siblings.get(*slot).clone()
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         self.siblings.visit(visit);
     }
 

@@ -21,7 +21,7 @@ use super::window::Window;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
-use crate::collections::slab::Slab;
+use crate::collections::slab::{Slab, SlotId};
 use crate::collections::small::BTreeSet;
 use crate::state::store::DotStore;
 use crate::types::sequence::{Name, Point, Sequence};
@@ -38,7 +38,7 @@ pub struct Flow {
     /// By [`Class`](super::style::Class).
     pub(super) index: [Intervals; 3],
     /// The slots of the styles that are copies from the first block.
-    pub(super) copies_of_first: BTreeSet<u32>,
+    pub(super) copies_of_first: BTreeSet<SlotId>,
 }
 
 /// Whole blocks of a [`Flow`]. Positions count characters from the start of the flow.
@@ -187,7 +187,7 @@ impl Flow {
     /// A mark names its first character, its last one and, if it expands, maybe the next character, before which it
     /// stops. An attribute names the `\n` or the embed that it belongs to, or no place if it is of the first block or
     /// of the whole flow.
-    pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
+    pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> SlotId {
         // Each place holds its branch in the sequence, so that it can be compared even without a character there.
         let order = self.text.places_mut();
         let mut places = [None; 3];
@@ -214,7 +214,7 @@ impl Flow {
     }
 
     /// Removes the style in a slot from the flow and its indexes, releases its places, and returns it.
-    pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
+    pub(super) fn remove_style(&mut self, slot: SlotId) -> Arc<Style> {
         let order = self.text.places_mut();
         let class = self.styles.get(slot).style.class();
         self.index[class as usize].remove(&Styles { order, all: &self.styles }, slot);

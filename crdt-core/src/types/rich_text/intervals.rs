@@ -13,7 +13,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::style::{Held, Shape};
-use crate::collections::slab::Slab;
+use crate::collections::slab::{Slab, SlotId};
 use crate::types::sequence::{Point, Sequence};
 
 /// None stands before all places.
@@ -43,7 +43,7 @@ impl Styles<'_> {
         .then_with(|| one.style.key.cmp(&other.style.key))
     }
 
-    fn side_of(&self, slot: u32, node: &Node) -> usize {
+    fn side_of(&self, slot: SlotId, node: &Node) -> usize {
         let (one, other) = (self.all.get(slot), self.all.get(node.slot));
         let by_place = self.compare_piles(one, other).then_with(|| compare(self.order, one.first(), other.first()));
         usize::from(by_place.then(slot.cmp(&node.slot)).is_gt())
@@ -92,7 +92,7 @@ impl Limits {
 
 #[derive(Clone, Default)]
 struct Node {
-    slot: u32,
+    slot: SlotId,
     children: [Intervals; 2],
     limits: Limits,
     height: u8,
@@ -130,7 +130,7 @@ impl Intervals {
         self.0.is_none()
     }
 
-    pub(super) fn insert(&mut self, styles: &Styles<'_>, slot: u32) {
+    pub(super) fn insert(&mut self, styles: &Styles<'_>, slot: SlotId) {
         match &mut self.0 {
             Some(node) => node.children[styles.side_of(slot, node)].insert(styles, slot),
             None => self.0 = Some(Box::new(Node { slot, ..Node::default() })),
@@ -138,7 +138,7 @@ impl Intervals {
         self.balance(styles);
     }
 
-    pub(super) fn remove(&mut self, styles: &Styles<'_>, slot: u32) {
+    pub(super) fn remove(&mut self, styles: &Styles<'_>, slot: SlotId) {
         let Some(node) = &mut self.0 else { return };
         if node.slot != slot {
             node.children[styles.side_of(slot, node)].remove(styles, slot);
@@ -177,7 +177,7 @@ impl Intervals {
         node.children[0].search(search, after);
     }
 
-    fn first(&self) -> Option<u32> {
+    fn first(&self) -> Option<SlotId> {
         self.0.as_ref().map(|node| node.children[0].first().unwrap_or(node.slot))
     }
 

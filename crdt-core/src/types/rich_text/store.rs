@@ -8,6 +8,7 @@ use super::{Flow, FlowId, RichText, bytes};
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::hash;
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::query::{Bond, Detail, Near, Query, Removal, Undoing};
 use crate::state::store::{DotStore, Removable};
@@ -31,6 +32,7 @@ pub(super) enum Part {
 
 /// Added to the slot of a style. Smaller places are those of the text.
 const STYLES: u32 = 1 << 31;
+
 /// What each branch on the way to a place takes, about.
 const BRANCH_WEIGHT: usize = 6;
 
@@ -56,13 +58,13 @@ impl RichText {
         if let Some(table) = style.table() {
             *self.embeds.entry(table.clone()).or_default() += 1;
         }
-        STYLES + self.at_mut(slot).put_style(dot, style, names)
+        STYLES + self.at_mut(slot).put_style(dot, style, names).number()
     }
 
     /// Tells the journal of entries that have just come, or are about to go.
     fn note(&mut self, dots: DotRun, (slot, place): (u32, u32)) -> (u32, u32) {
         let flow = self.at(slot);
-        let held = place.checked_sub(STYLES).map(|style| flow.styles.get(style));
+        let held = place.checked_sub(STYLES).map(|style| flow.styles.get(SlotId::new(style)));
         let name = |dot: Dot| {
             let own = flow.order().branch(place);
             let (branch, index) = own.place(own.index_of(dot).unwrap_or(0));
@@ -78,7 +80,7 @@ impl RichText {
         let (slot, place) = self.note(dots, at);
         if place < STYLES {
             from_text(&mut self.at_mut(slot).text, dots, &place);
-        } else if let Some(table) = self.at_mut(slot).remove_style(place - STYLES).table()
+        } else if let Some(table) = self.at_mut(slot).remove_style(SlotId::new(place - STYLES)).table()
             && let Some(count @ 2..) = self.embeds.remove(table)
         {
             self.embeds.insert(table.clone(), count - 1);
@@ -175,7 +177,7 @@ impl DotStore for RichText {
 
     fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> RichTextEntry {
         let flow = self.at(*slot);
-        let part = match place.checked_sub(STYLES).map(|style| flow.styles.get(style)) {
+        let part = match place.checked_sub(STYLES).map(|style| flow.styles.get(SlotId::new(style))) {
             Some(held) => Part::Style(held.style.clone(), flow.names(held)),
             None => Part::Text(flow.text.entry(dot, place)),
         };
@@ -186,7 +188,7 @@ impl DotStore for RichText {
         for (slot, flow) in self.flows() {
             flow.text.visit(&mut |dots, place| visit(dots, (slot, place)));
             for (style, held) in flow.styles.iter() {
-                visit(held.dot.into(), (slot, STYLES + style));
+                visit(held.dot.into(), (slot, STYLES + style.number()));
             }
         }
     }

@@ -9,6 +9,7 @@ use core::iter::Peekable;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder};
 use crate::collections::nested::Nested as _;
+use crate::collections::slab::SlotId;
 use crate::collections::small::{BTreeMap, SmallVec};
 use crate::collections::sort::Sort as _;
 use crate::value::Element;
@@ -142,7 +143,7 @@ pub(super) struct Elements<T> {
     /// The places of entries whose element stands earlier, with that place.
     repeats: Peekable<vec::IntoIter<(usize, usize)>>,
     /// Where the element of each entry so far lies in its set; kept only if some stand under several dots.
-    slots: Vec<u32>,
+    slots: Vec<SlotId>,
 }
 
 /// The element of an entry.
@@ -150,7 +151,7 @@ pub(super) enum Found<T> {
     /// It has not stood in this set before.
     New(T),
     /// It lies in this slot.
-    Again(u32),
+    Again(SlotId),
 }
 
 impl<T> Elements<T> {
@@ -161,7 +162,7 @@ impl<T> Elements<T> {
 
     /// Has `put` put in the next entry; it says in which slot.
     #[inline]
-    pub(super) fn next(&mut self, put: impl FnOnce(Found<T>) -> u32) {
+    pub(super) fn next(&mut self, put: impl FnOnce(Found<T>) -> SlotId) {
         if let Some(fresh) = self.without_repeats() {
             if let Some(element) = fresh.next() {
                 put(Found::New(element));

@@ -11,6 +11,7 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::Ordered;
+use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::bytes::{Form, read, write};
@@ -113,13 +114,13 @@ impl<T: Element> GSet<T> {
         entries.by_dot()
     }
 
-    fn add_dot(&mut self, slot: u32, dot: Dot) -> u32 {
+    fn add_dot(&mut self, slot: SlotId, dot: Dot) -> SlotId {
         let dots = self.elements.at_mut(slot);
         dots.insert(dots.find(|other| *other < dot), dot);
         slot
     }
 
-    fn add(&mut self, element: T) -> u32 {
+    fn add(&mut self, element: T) -> SlotId {
         self.elements.slot_or_insert_with(element, Ordered::default)
     }
 }
@@ -162,7 +163,7 @@ impl<T: Element> Default for GSet<T> {
 
 impl<T: Element> DotStore for GSet<T> {
     type Entry = T;
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::GSet;
@@ -177,7 +178,7 @@ impl<T: Element> DotStore for GSet<T> {
         self.elements.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, element: T) -> u32 {
+    fn graft(&mut self, dot: Dot, element: T) -> SlotId {
         let slot = self.add(element);
         self.add_dot(slot, dot)
     }
@@ -192,7 +193,7 @@ impl<T: Element> DotStore for GSet<T> {
         element.check_readable(is_in_struct)
     }
 
-    fn prune(&mut self, dot: Dot, slot: &u32) {
+    fn prune(&mut self, dot: Dot, slot: &SlotId) {
         // No edit removes anything: this undoes an edit that failed.
         let dots = self.elements.at_mut(*slot);
         dots.remove(dots.find(|other| *other < dot));
@@ -201,11 +202,11 @@ impl<T: Element> DotStore for GSet<T> {
         }
     }
 
-    fn entry(&self, _: Dot, slot: &u32) -> T {
+    fn entry(&self, _: Dot, slot: &SlotId) -> T {
         self.elements.at(*slot).0.clone()
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         for (slot, (_, dots)) in self.elements.slots() {
             for dot in dots.iter() {
                 visit((*dot).into(), slot);

@@ -13,6 +13,7 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
+use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, SmallVec, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Undoing;
@@ -153,7 +154,7 @@ impl<T: Element> OrSet<T> {
         entries.by_dot()
     }
 
-    fn add_dot(&mut self, slot: u32, dot: Dot) -> u32 {
+    fn add_dot(&mut self, slot: SlotId, dot: Dot) -> SlotId {
         self.elements.at_mut(slot).insert(dot);
         slot
     }
@@ -224,7 +225,7 @@ impl<T: Element> Default for OrSet<T> {
 
 impl<T: Element> DotStore for OrSet<T> {
     type Entry = T;
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrSet;
@@ -239,7 +240,7 @@ impl<T: Element> DotStore for OrSet<T> {
         self.elements.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, element: T) -> u32 {
+    fn graft(&mut self, dot: Dot, element: T) -> SlotId {
         let mut new = false;
         let slot = self.elements.slot_or_insert_with(element, || {
             new = true;
@@ -271,17 +272,17 @@ impl<T: Element> DotStore for OrSet<T> {
         Some(())
     }
 
-    fn prune(&mut self, dot: Dot, slot: &u32) {
+    fn prune(&mut self, dot: Dot, slot: &SlotId) {
         if !self.elements.at_mut(*slot).remove(dot) {
             self.elements.remove_slot(*slot);
         }
     }
 
-    fn entry(&self, _: Dot, slot: &u32) -> T {
+    fn entry(&self, _: Dot, slot: &SlotId) -> T {
         self.elements.at(*slot).0.clone()
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         for (slot, (_, dots)) in self.elements.slots() {
             dots.for_each(|dot| visit(dot.into(), slot));
         }

@@ -12,6 +12,7 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
+use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, SmallVec, large};
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
@@ -84,7 +85,7 @@ impl<T: Element> RwSet<T> {
         self.calls.sorted().into_iter().filter(|(_, calls)| is_in(calls)).map(|(element, _)| element)
     }
 
-    fn add_call(&mut self, slot: u32, call: (Dot, bool)) -> u32 {
+    fn add_call(&mut self, slot: SlotId, call: (Dot, bool)) -> SlotId {
         let calls = self.calls.at_mut(slot);
         self.len -= usize::from(is_in(calls));
         calls.insert(position(calls, call), call);
@@ -148,7 +149,7 @@ impl<T: Element> Default for RwSet<T> {
 
 impl<T: Element> DotStore for RwSet<T> {
     type Entry = (T, bool);
-    type Place = u32;
+    type Place = SlotId;
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::RwSet;
@@ -163,7 +164,7 @@ impl<T: Element> DotStore for RwSet<T> {
         self.calls.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, (element, insert): Self::Entry) -> u32 {
+    fn graft(&mut self, dot: Dot, (element, insert): Self::Entry) -> SlotId {
         let slot = self.calls.slot_or_insert_with(element, Ordered::default);
         self.add_call(slot, (dot, insert))
     }
@@ -178,7 +179,7 @@ impl<T: Element> DotStore for RwSet<T> {
         element.check_readable(is_in_struct)
     }
 
-    fn prune(&mut self, dot: Dot, slot: &u32) {
+    fn prune(&mut self, dot: Dot, slot: &SlotId) {
         let calls = self.calls.at_mut(*slot);
         self.len -= usize::from(is_in(calls));
         calls.remove(position(calls, (dot, inserts(calls, dot))));
@@ -188,12 +189,12 @@ impl<T: Element> DotStore for RwSet<T> {
         }
     }
 
-    fn entry(&self, dot: Dot, slot: &u32) -> Self::Entry {
+    fn entry(&self, dot: Dot, slot: &SlotId) -> Self::Entry {
         let (element, calls) = self.calls.at(*slot);
         (element.clone(), inserts(calls, dot))
     }
 
-    fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, SlotId)) {
         for (slot, (_, calls)) in self.calls.slots() {
             for (dot, _) in calls.iter() {
                 visit((*dot).into(), slot);

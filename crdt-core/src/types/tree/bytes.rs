@@ -24,6 +24,7 @@ use super::position::{DIGITS_MAX, Digit, Position, WHOLE};
 use crate::ReplicaId;
 use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Ids};
+use crate::collections::slab::SlotId;
 use crate::collections::sort::Sort as _;
 use crate::data::parent::Parent;
 use crate::state::store::{DotStore as _, Removable};
@@ -45,7 +46,7 @@ impl<M: Removable> Forest<M> {
             to.varint(nodes.len() as u64);
             for node in nodes {
                 let id = graph.id(node);
-                let data = Some(&data[node as usize]).filter(|data| !data.is_bottom());
+                let data = Some(&data[node.index()]).filter(|data| !data.is_bottom());
                 writing.dot(id, before.replace(id), to);
                 to.varint((graph.edges_of(node).count() as u64) << 1 | u64::from(data.is_some()));
                 for edge in graph.edges_of(node) {
@@ -76,7 +77,7 @@ impl<M: Removable> Forest<M> {
             if data.is_bottom() {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
-            trees[at].data[node as usize] = data;
+            trees[at].data[node.index()] = data;
             trees[at].settle(node);
         }
         Ok(trees)
@@ -89,7 +90,7 @@ impl<M: Removable> Forest<M> {
     fn read_nodes(
         reading: &mut Reading,
         from: &mut Decoder<'_>,
-        note_has_data: &mut dyn FnMut(u32),
+        note_has_data: &mut dyn FnMut(SlotId),
     ) -> Result<Self, DecodeError> {
         let mut tree = Self::with_seed(from.seed());
         let nodes = from.count(2)?;

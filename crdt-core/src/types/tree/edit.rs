@@ -16,6 +16,7 @@ use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::data::parent::Parent;
 use crate::state::store::Removable;
 use crate::types::list::Remains;
@@ -67,13 +68,13 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         // removed. They differ only after a move among siblings.
         let (tree, slot) = self.find(node)?;
         let in_force = tree.shape().edge_of(slot);
-        let is_elsewhere = |edge: &u32| tree.graph.edge(*edge).parent != new.parent;
+        let is_elsewhere = |edge: &SlotId| tree.graph.edge(*edge).parent != new.parent;
         let elsewhere = in_force.into_iter().chain(tree.graph.edges_below(slot, in_force)).find(is_elsewhere);
         let mut kept = [in_force, in_force.and(elsewhere)];
 
         // Ranks cannot show that a move so far back was seen; see `visibility.rs`. So one of another writer is kept as
         // an own copy.
-        let is_foreign = |edge: &mut u32| {
+        let is_foreign = |edge: &mut SlotId| {
             Some(*edge) != in_force
                 && tree.graph.edge(*edge).rank > RANK_OF_SHIFT
                 && tree.graph.dot(*edge).replica() != new.position.origin().replica()
@@ -162,7 +163,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         }
     }
 
-    fn find(&self, node: Dot) -> Result<(&Forest<M>, u32), EditError> {
+    fn find(&self, node: Dot) -> Result<(&Forest<M>, SlotId), EditError> {
         self.view().and_then(|tree| Some((tree, tree.graph.find(node)?))).ok_or(EditError::NoSuchNode)
     }
 
@@ -181,9 +182,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 
     /// Writes a move, and retires the node's other moves. A move for whose slot `stays` returns true is kept as a
     /// fallback, if its rank is below the new one. The birth always stays.
-    fn put_move(&mut self, node: Dot, new: Edge, stays: &dyn Fn(u32) -> bool) -> Result<(), EditError> {
+    fn put_move(&mut self, node: Dot, new: Edge, stays: &dyn Fn(SlotId) -> bool) -> Result<(), EditError> {
         let (Forest { graph, .. }, slot) = self.find(node)?;
-        let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
+        let stays = |edge: SlotId| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
         let old: Vec<_> = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).collect();
         self.put(TreeEntry { node, what: What::Edge(new) });
         for dot in old {
@@ -237,7 +238,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 impl<M: Removable> Forest<M> {
     /// A move outranks the node's edges, and those above its new parent. So a cycle is broken at one of the concurrent moves
     /// that closed it, and not at an older one.
-    fn rank_of_move(&self, node: u32, parent: Parent) -> Result<u64, EditError> {
+    fn rank_of_move(&self, node: SlotId, parent: Parent) -> Result<u64, EditError> {
         let mut rank = self.graph.edges_of(node).next_back().map_or(0, |edge| self.graph.edge(edge).rank);
         for above in self.shape().way_up(slot_of(&self.graph, parent).ok_or(EditError::NoSuchNode)?) {
             if above == node {
@@ -249,7 +250,7 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Where a child of the bin was before, if that is below the root.
-    fn edge_before_bin(&self, node: u32) -> Option<&Edge> {
+    fn edge_before_bin(&self, node: SlotId) -> Option<&Edge> {
         self.edge_of(node).filter(|edge| edge.parent == Parent::Bin)?;
         let mut earlier = self.graph.edges_below(node, self.shape().edge_of(node)).map(|edge| self.graph.edge(edge));
         let is_away =

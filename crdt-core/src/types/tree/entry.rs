@@ -2,6 +2,7 @@
 
 use super::position::Position;
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::data::parent::Parent;
 use crate::state::store::Place;
 
@@ -56,9 +57,9 @@ impl Edge {
 #[non_exhaustive]
 pub enum TreePlace<P> {
     /// The slot of a birth.
-    Birth(u32),
+    Birth(SlotId),
     /// The slot of a move.
-    Move(u32),
+    Move(SlotId),
     /// A place in the node's data.
     Data(P),
 }

@@ -11,6 +11,7 @@ use crate::clock::dot::Dot;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
+use crate::collections::slab::SlotId;
 use crate::collections::small::BTreeSet;
 use crate::data::change::Observed;
 use crate::data::parent::Parent;
@@ -28,7 +29,7 @@ pub struct Forest<M: Removable> {
     /// How many nodes exist.
     pub(super) len: usize,
     /// The nodes that have entries, and do not exist.
-    pub(super) lone: BTreeSet<u32>,
+    pub(super) lone: BTreeSet<SlotId>,
 }
 
 impl<M: Removable> Forest<M> {
@@ -53,13 +54,13 @@ impl<M: Removable> Forest<M> {
     /// Returns the data of a node.
     #[must_use]
     pub fn data(&self, node: Dot) -> Option<&M> {
-        self.graph.find(node).map(|node| &self.data[node as usize])
+        self.graph.find(node).map(|node| &self.data[node.index()])
     }
 
     /// Returns the data of the node in a slot, so that a register in it can be overwritten in place. The caller must
     /// keep the number of its entries, as the tree does not check again whether the node is empty.
-    pub(crate) fn data_in_slot(&mut self, slot: u32) -> &mut M {
-        &mut self.data[slot as usize]
+    pub(crate) fn data_in_slot(&mut self, slot: SlotId) -> &mut M {
+        &mut self.data[slot.index()]
     }
 
     /// Returns what a node is a child of.
@@ -135,15 +136,15 @@ impl<M: Removable> Forest<M> {
     }
 
     /// The edge in force.
-    pub(super) fn edge_of(&self, node: u32) -> Option<&Edge> {
+    pub(super) fn edge_of(&self, node: SlotId) -> Option<&Edge> {
         self.shape().edge_of(node).map(|edge| self.graph.edge(edge))
     }
 
-    pub(super) fn row(&self, parent: Parent) -> Option<&Ordered<u32>> {
+    pub(super) fn row(&self, parent: Parent) -> Option<&Ordered<SlotId>> {
         self.shape().children(slot_of(&self.graph, parent)?)
     }
 
-    pub(super) fn child_slot(&self, parent: Parent, mut index: usize) -> Option<u32> {
+    pub(super) fn child_slot(&self, parent: Parent, mut index: usize) -> Option<SlotId> {
         for chunk in self.row(parent)?.chunks() {
             match chunk.get(index) {
                 Some(node) => return Some(*node),

@@ -12,6 +12,7 @@ use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use crate::clock::dot::{Dot, DotRun};
+use crate::collections::slab::SlotId;
 use crate::data::parent::Parent;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times, label};
@@ -83,7 +84,7 @@ impl<M: Removable> Forest<M> {
             // stays valid.
             row.enter_item();
             let visit_data = &mut |dots, place| visit(dots, (node, TreePlace::Data(place)));
-            let done = self.data[node as usize].add_row(row, None, visit_data);
+            let done = self.data[node.index()].add_row(row, None, visit_data);
             self.settle(node);
             done?;
         }
@@ -91,7 +92,7 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Returns the birth of a node right behind the one that has this edge.
-    fn birth_behind(&self, edge: u32, id: Dot) -> Edge {
+    fn birth_behind(&self, edge: SlotId, id: Dot) -> Edge {
         let Edge { parent, position, .. } = self.graph.edge(edge);
         Edge { parent: *parent, position: position.followed_by(id), rank: 0 }
     }

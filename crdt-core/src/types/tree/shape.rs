@@ -22,6 +22,7 @@ use spin::Once;
 use super::graph::Graph;
 use crate::clock::dot::Dot;
 use crate::collections::ordered::Ordered;
+use crate::collections::slab::SlotId;
 use crate::collections::small::BTreeSet;
 use crate::data::parent::Parent;
 
@@ -54,7 +55,7 @@ impl LazyShape {
 
     /// Runs `change`, which adds or removes one edge of `node` with this `rank`, and updates the shape if one is
     /// cached. It drops the shape once the updates since the last read have cost more than computing it anew.
-    pub(super) fn follow(&mut self, graph: &mut Graph, node: u32, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
+    pub(super) fn follow(&mut self, graph: &mut Graph, node: SlotId, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
         let Some(shape) = self.shape.0.get_mut() else { return change(graph) };
         // A move below the edge in force changes nothing.
         if rank > 0 && shape.edge_of(node).is_some_and(|edge| graph.edge(edge).rank > rank) {
@@ -102,11 +103,11 @@ pub(super) struct Shape {
     /// By [`row`].
     seats: Vec<Seat>,
     /// Nodes with an overruled edge. Any change may break the cycle, so each one seats them anew.
-    pub(super) overruled: BTreeSet<u32>,
+    pub(super) overruled: BTreeSet<SlotId>,
     /// Nodes whose greatest move is not in force.
-    pub(super) unswept: BTreeSet<u32>,
+    pub(super) unswept: BTreeSet<SlotId>,
     /// Parents that do not exist, each with a node that would be its child.
-    waiting: BTreeSet<(Dot, u32)>,
+    waiting: BTreeSet<(Dot, SlotId)>,
     /// Counts the walks towards the root.
     walks: u64,
     steps: usize,
@@ -115,29 +116,29 @@ pub(super) struct Shape {
 #[derive(Clone, Default)]
 struct Seat {
     /// The edge in force. None for a stray.
-    edge: Option<u32>,
-    parent: u32,
+    edge: Option<SlotId>,
+    parent: SlotId,
     /// Whether it is among the children of that parent.
     is_listed: bool,
     /// The last walk that came by.
     walk: u64,
     /// How many cycles it was in. Each change counts anew, as it breaks all of them again.
     cycles: u16,
-    children: Ordered<u32>,
+    children: Ordered<SlotId>,
 }
 
 // The slots of the parents that are no nodes.
-const STRAYS: u32 = u32::MAX - 2;
-const BIN: u32 = u32::MAX - 1;
-const ROOT: u32 = u32::MAX;
+const STRAYS: SlotId = SlotId::new(u32::MAX - 2);
+const BIN: SlotId = SlotId::new(u32::MAX - 1);
+const ROOT: SlotId = SlotId::LAST;
 
 /// Those three come first.
-fn row(slot: u32) -> usize {
-    slot.wrapping_sub(STRAYS) as usize
+fn row(slot: SlotId) -> usize {
+    slot.number().wrapping_sub(STRAYS.number()) as usize
 }
 
 /// The slot of a parent, if it exists.
-pub(super) fn slot_of(graph: &Graph, parent: Parent) -> Option<u32> {
+pub(super) fn slot_of(graph: &Graph, parent: Parent) -> Option<SlotId> {
     match parent {
         Parent::Root => Some(ROOT),
         Parent::Bin => Some(BIN),
@@ -147,23 +148,23 @@ pub(super) fn slot_of(graph: &Graph, parent: Parent) -> Option<u32> {
 }
 
 impl Shape {
-    pub(super) fn edge_of(&self, node: u32) -> Option<u32> {
+    pub(super) fn edge_of(&self, node: SlotId) -> Option<SlotId> {
         self.seats.get(row(node))?.edge
     }
 
-    pub(super) fn children(&self, parent: u32) -> Option<&Ordered<u32>> {
+    pub(super) fn children(&self, parent: SlotId) -> Option<&Ordered<SlotId>> {
         self.seats.get(row(parent)).map(|seat| &seat.children)
     }
 
     /// A parent and its ancestors, as far as they are nodes.
-    pub(super) fn way_up(&self, parent: u32) -> impl Iterator<Item = u32> {
-        let node = |slot: u32| (slot < STRAYS).then_some(slot);
+    pub(super) fn way_up(&self, parent: SlotId) -> impl Iterator<Item = SlotId> {
+        let node = |slot: SlotId| (slot < STRAYS).then_some(slot);
         core::iter::successors(node(parent), move |below| node(self.seats[row(*below)].parent))
     }
 
-    pub(super) fn index_of(&self, graph: &Graph, node: u32) -> usize {
+    pub(super) fn index_of(&self, graph: &Graph, node: SlotId) -> usize {
         let is_before = self.is_before(graph, node);
-        let count = |chunk: &[u32]| {
+        let count = |chunk: &[SlotId]| {
             if chunk.last().is_some_and(&is_before) { chunk.len() } else { chunk.partition_point(&is_before) }
         };
         self.seats[row(self.seats[row(node)].parent)].children.chunks().map(count).take_while(|count| *count > 0).sum()
@@ -171,8 +172,9 @@ impl Shape {
 
     /// Returns the nodes that may take another edge when the node with this id comes or goes: those that wait for it as
     /// their parent, and its children.
-    pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<u32> {
-        let mut nodes: Vec<_> = self.waiting.range((id, 0)..=(id, u32::MAX)).map(|(_, node)| *node).collect();
+    pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<SlotId> {
+        let mut nodes: Vec<_> =
+            self.waiting.range((id, SlotId::FIRST)..=(id, SlotId::LAST)).map(|(_, node)| *node).collect();
         if let Some(children) = graph.find(id).and_then(|node| self.children(node)) {
             nodes.extend(children.iter());
         }
@@ -180,14 +182,14 @@ impl Shape {
     }
 
     /// Tells whether a sibling stands before this node.
-    fn is_before(&self, graph: &Graph, node: u32) -> impl Fn(&u32) -> bool {
+    fn is_before(&self, graph: &Graph, node: SlotId) -> impl Fn(&SlotId) -> bool {
         let position = move |node| self.edge_of(node).map(|edge| &graph.edge(edge).position);
         let own = position(node);
         move |other| position(*other).cmp(&own).then_with(|| graph.id(*other).cmp(&graph.id(node))).is_lt()
     }
 
     /// Puts a node among the children of its parent, or takes it out.
-    fn set_listed(&mut self, graph: &Graph, node: u32, is_listed: bool) {
+    fn set_listed(&mut self, graph: &Graph, node: SlotId, is_listed: bool) {
         let seat = &mut self.seats[row(node)];
         if core::mem::replace(&mut seat.is_listed, is_listed) == is_listed {
             return;
@@ -202,7 +204,7 @@ impl Shape {
     }
 
     /// Forgets where a node stands. Its children stay with it.
-    fn lift(&mut self, graph: &Graph, node: u32) {
+    fn lift(&mut self, graph: &Graph, node: SlotId) {
         if !self.seats.get(row(node)).is_some_and(|seat| seat.is_listed) {
             return;
         }
@@ -218,14 +220,14 @@ impl Shape {
     }
 
     /// Finds out where these nodes stand. All others have their seats, and none of those has an overruled edge.
-    fn seat_all(&mut self, graph: &Graph, mut loose: Vec<u32>) {
+    fn seat_all(&mut self, graph: &Graph, mut loose: Vec<SlotId>) {
         loose.retain(|node| graph.exists(*node));
         let rows = loose.iter().fold(self.seats.len(), |rows, node| rows.max(row(*node) + 1));
         self.seats.resize_with(rows, Seat::default);
         for node in loose.iter() {
             self.choose(graph, *node, None);
         }
-        let is_leaf = |node: u32| self.seats[row(node)].children.is_empty() && self.seats[row(node)].parent != node;
+        let is_leaf = |node: SlotId| self.seats[row(node)].children.is_empty() && self.seats[row(node)].parent != node;
         if !matches!(loose[..], [only] if is_leaf(only)) {
             self.walks += 1;
             let start = self.walks;
@@ -241,7 +243,7 @@ impl Shape {
     /// Gives a node its greatest edge whose parent exists, or makes it a stray (rule 1). With `overruled`, only the
     /// edges below that one count. Each missing parent on the way is noted in `waiting`, so that the node is seated
     /// anew when that arrives.
-    fn choose(&mut self, graph: &Graph, node: u32, overruled: Option<u32>) {
+    fn choose(&mut self, graph: &Graph, node: SlotId, overruled: Option<SlotId>) {
         let seat = &mut self.seats[row(node)];
         seat.edge = None;
         seat.parent = STRAYS;
@@ -269,7 +271,7 @@ impl Shape {
     /// Each walk has a number, and stamps the nodes that it passes. The walks after `start` belong to the current
     /// change, and have left no cycle above their nodes. No walk has the number `start` itself: it marks the nodes that
     /// have to be passed again.
-    fn break_cycles(&mut self, graph: &Graph, mut node: u32, start: u64, loose: &mut Vec<u32>) {
+    fn break_cycles(&mut self, graph: &Graph, mut node: SlotId, start: u64, loose: &mut Vec<SlotId>) {
         self.walks += 1;
         let mut path = Vec::new();
         while node < STRAYS {

@@ -15,6 +15,7 @@ use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::ordered::Ordered;
+use crate::collections::slab::SlotId;
 use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::parent::Parent;
@@ -27,46 +28,46 @@ const DOT_WEIGHT: usize = 24;
 
 impl<M: Removable> Forest<M> {
     /// Visits the entries of one node, its births first.
-    pub(super) fn visit_node(&self, node: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
+    pub(super) fn visit_node(&self, node: SlotId, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
         for edge in self.graph.edges_of(node) {
             visit(self.graph.dot(edge).into(), (node, self.place_of(edge)));
         }
-        self.data[node as usize].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
+        self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
     }
 
-    fn place_of(&self, edge: u32) -> TreePlace<M::Place> {
+    fn place_of(&self, edge: SlotId) -> TreePlace<M::Place> {
         if self.graph.edge(edge).is_birth() { TreePlace::Birth(edge) } else { TreePlace::Move(edge) }
     }
 
     /// The data of a node, also if it does not exist.
     fn stored(&self, id: Dot) -> Option<&M> {
-        self.graph.nodes.slot(&id).map(|node| &self.data[node as usize])
+        self.graph.nodes.slot(&id).map(|node| &self.data[node.index()])
     }
 
     /// Returns the slot of a node, and makes one with empty data if the node is new. The caller has to add an entry and
     /// then call [`settle`](Self::settle), which records whether the node exists.
-    pub(super) fn enter(&mut self, id: Dot) -> u32 {
+    pub(super) fn enter(&mut self, id: Dot) -> SlotId {
         let node = self.graph.nodes.slot_or_insert_with(id, Ordered::default);
         let seed = self.graph.nodes.seed();
-        self.data.resize_with(self.data.len().max(node as usize + 1), || M::with_seed(seed));
+        self.data.resize_with(self.data.len().max(node.index() + 1), || M::with_seed(seed));
         node
     }
 
     /// Notes whether a node exists. If no entry is left of it, it is forgotten.
-    pub(super) fn settle(&mut self, node: u32) {
-        let is_empty = self.graph.edges_of(node).next().is_none() && self.data[node as usize].is_bottom();
+    pub(super) fn settle(&mut self, node: SlotId) {
+        let is_empty = self.graph.edges_of(node).next().is_none() && self.data[node.index()].is_bottom();
         if is_empty || self.graph.exists(node) {
             self.lone.remove(&node);
         } else {
             self.lone.insert(node);
         }
         if is_empty {
-            self.data[node as usize] = M::with_seed(self.graph.nodes.seed());
+            self.data[node.index()] = M::with_seed(self.graph.nodes.seed());
             self.graph.nodes.remove_slot(node);
         }
     }
 
-    fn change_edges(&mut self, node: u32, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
+    fn change_edges(&mut self, node: SlotId, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
         self.len -= usize::from(self.graph.exists(node));
         self.shape.follow(&mut self.graph, node, rank, change);
         self.len += usize::from(self.graph.exists(node));
@@ -74,18 +75,18 @@ impl<M: Removable> Forest<M> {
 
     /// Adds an edge under `dot` to the node in this slot, and returns the slot of the edge. It updates the count of
     /// nodes and the cached parents and children. The caller has to settle the node.
-    pub(super) fn add_edge(&mut self, node: u32, dot: Dot, edge: Edge) -> u32 {
+    pub(super) fn add_edge(&mut self, node: SlotId, dot: Dot, edge: Edge) -> SlotId {
         let rank = edge.rank;
         let mut edge = Some(edge);
-        let mut slot = 0;
+        let mut slot = SlotId::FIRST;
         self.change_edges(node, rank, &mut |graph| slot = graph.insert(node, dot, edge.take().expect("called once")));
         slot
     }
 
     fn take_out(&mut self, dots: DotRun, (node, place): &<Self as DotStore>::Place, remember: bool) {
         match place {
-            TreePlace::Data(place) if remember => self.data[*node as usize].prune_run(dots, place),
-            TreePlace::Data(place) => self.data[*node as usize].take_back(dots, place),
+            TreePlace::Data(place) if remember => self.data[node.index()].prune_run(dots, place),
+            TreePlace::Data(place) => self.data[node.index()].take_back(dots, place),
             TreePlace::Birth(edge) | TreePlace::Move(edge) => {
                 self.change_edges(*node, self.graph.edge(*edge).rank, &mut |graph| graph.remove(*node, *edge));
             }
@@ -100,7 +101,7 @@ impl<M: Removable> Forest<M> {
         let graph = &self.graph;
         let is_birth = edge.is_birth();
         let node = graph.nodes.slot(&id);
-        let edges = |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge));
+        let edges = |node: SlotId| graph.edges_of(node).map(|edge| graph.dot(edge));
 
         // Births sort first, so this tells whether the node has more than `nth` of them.
         let has_birth =
@@ -158,7 +159,7 @@ impl<M: Removable> Forest<M> {
 impl<M: Removable> DotStore for Forest<M> {
     type Entry = TreeEntry<M::Entry>;
     /// The slot of the node, and a place in it.
-    type Place = (u32, TreePlace<M::Place>);
+    type Place = (SlotId, TreePlace<M::Place>);
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Tree;
@@ -178,7 +179,7 @@ impl<M: Removable> DotStore for Forest<M> {
     fn graft(&mut self, dot: Dot, TreeEntry { node, what }: Self::Entry) -> Self::Place {
         let node = self.enter(node);
         let place = match what {
-            What::Data(entry) => TreePlace::Data(self.data[node as usize].graft(dot, entry)),
+            What::Data(entry) => TreePlace::Data(self.data[node.index()].graft(dot, entry)),
             What::Edge(edge) => {
                 let edge = self.add_edge(node, dot, edge);
                 self.place_of(edge)
@@ -194,7 +195,7 @@ impl<M: Removable> DotStore for Forest<M> {
             return self.graft(dots.first(), from.entry(dots.first(), place));
         };
         let node = self.enter(from.graph.id(*there));
-        let data = self.data[node as usize].graft_from(dots, &from.data[*there as usize], data);
+        let data = self.data[node.index()].graft_from(dots, &from.data[there.index()], data);
         self.settle(node);
         (node, TreePlace::Data(data))
     }
@@ -218,7 +219,7 @@ impl<M: Removable> DotStore for Forest<M> {
         let What::Data(data) = &way.what else { return false };
         let node = self.enter(way.node);
         let mut visit = |dots, place| visit(dots, (node, TreePlace::Data(place)));
-        let is_grafted = built.graft_inside(&mut self.data[node as usize], data, depth, &mut visit);
+        let is_grafted = built.graft_inside(&mut self.data[node.index()], data, depth, &mut visit);
         self.settle(node);
         is_grafted
     }
@@ -267,7 +268,7 @@ impl<M: Removable> DotStore for Forest<M> {
     fn entry(&self, dot: Dot, (node, place): &Self::Place) -> Self::Entry {
         let what = match place {
             TreePlace::Birth(edge) | TreePlace::Move(edge) => What::Edge(self.graph.edge(*edge).clone()),
-            TreePlace::Data(place) => What::Data(self.data[*node as usize].entry(dot, place)),
+            TreePlace::Data(place) => What::Data(self.data[node.index()].entry(dot, place)),
         };
         TreeEntry { node: self.graph.id(*node), what }
     }
@@ -282,7 +283,7 @@ impl<M: Removable> DotStore for Forest<M> {
         if let TreePlace::Data(place) = place
             && self.graph.exists(*node)
         {
-            self.data[*node as usize].locate(dots, place, visit);
+            self.data[node.index()].locate(dots, place, visit);
         }
     }
 

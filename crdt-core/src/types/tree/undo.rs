@@ -11,6 +11,7 @@ use super::entry::Edge;
 use super::forest::Forest;
 use super::shape::slot_of;
 use crate::clock::dot_set::DotSet;
+use crate::collections::slab::SlotId;
 use crate::data::parent::Parent;
 use crate::state::query::Removal;
 use crate::state::store::Removable;
@@ -18,7 +19,7 @@ use crate::state::store::Removable;
 impl<M: Removable> Forest<M> {
     /// Answers a [`Removal`] query about an edge of a node that exists. A move stays if its node cannot go back, and a
     /// birth stays if a child cannot.
-    pub(super) fn add_staying(&self, node: u32, edge: &Edge, removal: &mut Removal) {
+    pub(super) fn add_staying(&self, node: SlotId, edge: &Edge, removal: &mut Removal) {
         let Removal { dots, going, staying, .. } = removal;
         let shape = self.shape();
 
@@ -47,7 +48,7 @@ impl<M: Removable> Forest<M> {
 
     /// Returns whether a node outlasts the removal of the dots `going`, and would then go back to a parent that was
     /// removed before.
-    fn lacks_way_back(&self, node: u32, going: &DotSet) -> bool {
+    fn lacks_way_back(&self, node: SlotId, going: &DotSet) -> bool {
         if self.is_going(node, going) {
             return false;
         }
@@ -65,7 +66,7 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Returns whether a birth of a node is among the dots `going`, which takes the whole node along.
-    fn is_going(&self, node: u32, going: &DotSet) -> bool {
+    fn is_going(&self, node: SlotId, going: &DotSet) -> bool {
         let graph = &self.graph;
         let mut births = graph.edges_of(node).take_while(|edge| graph.edge(*edge).is_birth());
         births.any(|birth| going.contains(graph.dot(birth)))

@@ -21,6 +21,7 @@ use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
 use crate::Value;
 use crate::clock::dot::Dot;
+use crate::collections::slab::SlotId;
 use crate::data::parent::{Parent, TOPS};
 use crate::data::snapshot::spell_id;
 use crate::state::query::{Detail, Hidden, Visibility};
@@ -40,7 +41,7 @@ impl<M: Removable> Forest<M> {
 
     /// Answers a [`Visibility`] query about an edge of the node in the slot `node`. It marks the edge as hidden if it
     /// is a move that is not in force, and that no later move is known to have replaced knowingly.
-    pub(super) fn judge(&self, node: u32, queried: &Edge, visibility: &mut Visibility) {
+    pub(super) fn judge(&self, node: SlotId, queried: &Edge, visibility: &mut Visibility) {
         let graph = &self.graph;
         let shown = self.edge_of(node);
         let others = || graph.edges_of(node).map(|edge| graph.edge(edge)).filter(|edge| *edge != queried);
@@ -96,7 +97,7 @@ impl<M: Removable> Forest<M> {
 
     /// Returns the place that an edge gives a node as `{ index, parent }`, for a report. A node without an edge is a
     /// stray.
-    fn describe_place(&self, node: u32, edge: Option<&Edge>) -> Value {
+    fn describe_place(&self, node: SlotId, edge: Option<&Edge>) -> Value {
         let parent = edge.map_or(Parent::Strays, |edge| edge.parent);
         let index = edge.map_or(0, |edge| {
             // The node would leave its present place, so it does not count among the siblings before the new one.
@@ -111,7 +112,7 @@ impl<M: Removable> Forest<M> {
 
     /// Counts the children of a parent that stand before a position.
     pub(super) fn count_before(&self, parent: Parent, position: &Position) -> usize {
-        let is_before = |other: &u32| self.edge_of(*other).is_some_and(|edge| edge.position < *position);
+        let is_before = |other: &SlotId| self.edge_of(*other).is_some_and(|edge| edge.position < *position);
         self.row(parent).map_or(0, |row| row.chunks().map(|chunk| chunk.partition_point(is_before)).sum())
     }
 }

@@ -8,6 +8,7 @@ use super::value::Marked;
 use super::{OrMap, Values};
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::marks::KeyMark;
 use crate::state::query::Undoing;
@@ -32,7 +33,7 @@ impl<K: Element, V: Removable> OrMap<K, V> {
 
     /// Notes whether the key in a slot is a removed one, after its entries have changed.
     #[inline]
-    fn index(&mut self, slot: u32, is_stored: bool) {
+    fn index(&mut self, slot: SlotId, is_stored: bool) {
         if !Self::HAS_MARKS {
             return;
         }
@@ -228,7 +229,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
     }
 
     fn heap_bytes(&self) -> usize {
-        self.values.heap_bytes() + 2 * size_of::<u32>() * self.removed.len()
+        self.values.heap_bytes() + 2 * size_of::<SlotId>() * self.removed.len()
     }
 }
 

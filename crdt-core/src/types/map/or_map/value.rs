@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path};
 use crate::state::marks::KeyMark;
 use crate::state::query::Undoing;
@@ -38,18 +39,18 @@ pub enum MarkedPlace<P> {
     /// A place in the value.
     Value(P),
     /// The slot of one of the two flags beside the value, and the slot in that flag.
-    Beside(u8, u32),
+    Beside(u8, SlotId),
 }
 
 impl<P> MarkedPlace<P> {
     fn beside((field, place): <Document as DotStore>::Place) -> Self {
         let NodePlace::EwFlag(slot) = place else { unreachable!("a mark is a flag") };
-        Self::Beside(field as u8, slot)
+        Self::Beside(field.number() as u8, slot)
     }
 }
 
-fn place_of_flag(field: u8, slot: u32) -> <Document as DotStore>::Place {
-    (field.into(), NodePlace::EwFlag(slot))
+fn place_of_flag(field: u8, slot: SlotId) -> <Document as DotStore>::Place {
+    (SlotId::new(field.into()), NodePlace::EwFlag(slot))
 }
 
 impl<P: Place> Place for MarkedPlace<P> {
@@ -94,7 +95,7 @@ impl<V: Removable> Marked<V> {
         self.beside.as_deref().expect("a place names a stored mark")
     }
 
-    fn remove_marks(&mut self, dots: DotRun, field: u8, slot: u32) {
+    fn remove_marks(&mut self, dots: DotRun, field: u8, slot: SlotId) {
         if let Some(marks) = self.beside.as_deref_mut() {
             marks.prune_run(dots, &place_of_flag(field, slot));
         }
