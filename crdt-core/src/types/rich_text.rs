@@ -9,7 +9,7 @@
 //! bytes.rs      the encoding                       plain.rs    all of it as one value
 //! blocks.rs     checks such a value                assign.rs   writes what differs between two
 //! first.rs      the identity of a first block      parts.rs    very long attributes
-//! formats.rs    plain text, Markdown and HTML      links.rs    what stays between two values
+//! formats.rs    plain text, Markdown and HTML
 //! ```
 
 #[cfg(not(crdt_small))]
@@ -25,8 +25,6 @@ pub(crate) mod formats;
 mod id;
 mod intervals;
 mod journal;
-#[cfg(not(crdt_small))]
-mod links;
 mod paint;
 mod parts;
 mod plain;

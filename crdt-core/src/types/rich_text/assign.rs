@@ -11,15 +11,17 @@
 //!
 //! Pages do this in `fields/rich`, with the code that their editors need anyway. `http-rich.test.mjs` compares both.
 
+mod links;
+
 use core::ops::Range;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use self::links::{Links, NO_INLINE, Token, block_attributes, changes, link_first, linked, tokens};
 use super::blocks::{Attrs, Block, Cell, Parser, Row, is_blank, plain_blocks, plain_cell};
 use super::first::is_gone;
-use super::links::{Links, NO_INLINE, Token, block_attributes, changes, link_first, linked, tokens};
 use super::paint::is_shown;
 use super::style::{GONE, TABLE};
 use super::table::SPAN;

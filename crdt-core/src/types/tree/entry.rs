@@ -20,17 +20,18 @@ pub(super) enum What<E> {
     Data(E),
 }
 
+#[cfg(not(crdt_small))]
 impl<E> TreeEntry<E> {
-    #[cfg(not(crdt_small))]
     pub(crate) fn data(&self) -> Option<&E> {
         if let What::Data(data) = &self.what { Some(data) } else { None }
     }
 
-    #[cfg(not(crdt_small))]
     pub(crate) fn data_mut(&mut self) -> Option<&mut E> {
         if let What::Data(data) = &mut self.what { Some(data) } else { None }
     }
+}
 
+impl<E> TreeEntry<E> {
     pub(super) fn inside(node: &Dot, data: E) -> Self {
         Self { node: *node, what: What::Data(data) }
     }

@@ -14,10 +14,10 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::blocks::{Attrs, Block, Inline, path_of, plain_path};
-use super::style::TABLE;
 use crate::Value;
 use crate::data::diff::splices_between;
+use crate::types::rich_text::blocks::{Attrs, Block, Inline, path_of, plain_path};
+use crate::types::rich_text::style::TABLE;
 
 /// For each new token, the old one that it goes on from.
 pub(super) type Links = Vec<Option<usize>>;
