@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::value::Marked;
+use super::value::{Marked, MarkedEntry, MarkedPlace};
 use super::{OrMap, Values};
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
@@ -68,8 +68,8 @@ impl<K: Element, V: Removable> MarkedKeys for OrMap<K, V> {
 }
 
 impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
-    type Entry = <Values<K, V> as DotStore>::Entry;
-    type Place = <Values<K, V> as DotStore>::Place;
+    type Entry = (K, MarkedEntry<V::Entry>);
+    type Place = (SlotId, MarkedPlace<V::Place>);
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;

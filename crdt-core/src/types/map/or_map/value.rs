@@ -18,7 +18,7 @@ use crate::{Document, Edit};
 ///
 /// The map answers all that depends on the marks, and encodes those that lie beside their values.
 #[derive(Clone, Default)]
-pub struct Marked<V> {
+pub(crate) struct Marked<V> {
     pub(super) value: V,
     /// The marks of a value that is no struct. It is never empty.
     pub(super) beside: Option<Box<Document>>,
