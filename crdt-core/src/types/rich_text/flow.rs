@@ -128,9 +128,9 @@ impl Flow {
             return;
         }
 
-        let Some(branch_slot) = order.find(&first.branch) else { return };
-        for (index, _) in (first.index..).zip(order.text_of(dots, branch_slot).chars()).filter(|(_, it)| *it == '\n') {
-            let place = Point { branch: branch_slot, index };
+        let Some(branch) = order.find(&first.branch) else { return };
+        for (index, _) in (first.index..).zip(order.text_of(dots, branch).chars()).filter(|(_, it)| *it == '\n') {
+            let place = Point { branch, index };
             let start = order.index_of(place) + 1;
             let end = self.blocks_around(start..start).end;
             let is_foreign = |run: &DotRun| run.first().replica() != dots.first().replica();

@@ -13,7 +13,7 @@
 //! The dot of an element follows from its branch and its number, so it is not written.
 //!
 //! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
-//! element, and its *hook* says where it hangs on the branch above. In memory a branch is known by its *slot*, and in
+//! element, and its *hook* says where it hangs on the branch above. In memory a branch is known by its *handle*, and in
 //! the bytes by its *number*. A *span* is a run of consecutive elements in one branch.
 
 use alloc::vec::Vec;
@@ -34,57 +34,58 @@ pub(super) const BRANCH_BYTES_MIN: usize = 4;
 /// What is written of one sequence.
 struct Listed<'s> {
     sequence: &'s Sequence,
-    /// The slots of the branches that are needed, by number.
-    slots: Vec<u32>,
-    /// The number of each slot's branch; 0 for the root, and for those that only removed elements need.
+    /// The handles of the branches that are needed, by number.
+    handles: Vec<u32>,
+    /// The number of each handle's branch; 0 for the root, and for those that only removed elements need.
     numbers: Vec<u32>,
-    /// By number and index. Each names its branch by number, not by slot.
+    /// By number and index. Each names its branch by number, not by handle.
     spans: Vec<Span>,
 }
 
 impl<'s> Listed<'s> {
     /// Lists the branches and spans to write, in canonical order, so that equal sequences give equal bytes whatever
-    /// their slots are.
+    /// their handles are.
     fn of(sequence: &'s Sequence) -> Self {
         let order = &sequence.order;
-        let mut slots = Vec::with_capacity(order.len());
-        let mut numbers = alloc::vec![0; order.slots()];
+        let mut handles = Vec::with_capacity(order.len());
+        let mut numbers = alloc::vec![0; order.handles()];
 
-        // Mark each branch that has a live element, and all above it: `order.hook` returns the parent's slot and the
+        // Mark each branch that has a live element, and all above it: `order.hook` returns the parent's handle and the
         // hook. The mark 1 is replaced by the number below.
         let mut spans = sequence.all_owned();
         for span in &spans {
-            let mut slot = span.branch;
-            while slot != ROOT && numbers[slot as usize] == 0 {
-                numbers[slot as usize] = 1;
-                slot = order.hook(slot).0;
+            let mut handle = span.branch;
+            while handle != ROOT && numbers[handle as usize] == 0 {
+                numbers[handle as usize] = 1;
+                handle = order.hook(handle).0;
             }
         }
 
-        // Slots are mostly in the order of their heads already.
-        slots.extend((0..order.slots() as u32).filter(|slot| numbers[*slot as usize] != 0));
+        // Handles are mostly in the order of their heads already.
+        handles.extend((0..order.handles() as u32).filter(|handle| numbers[*handle as usize] != 0));
         // Two branches have one head only if two replicas write under one id. Their places tell them apart.
-        let first = |slot: &u32| Point { branch: *slot, index: 0 };
-        let head = |slot: &u32| order.known(*slot).head();
-        slots.order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
-        for (slot, number) in slots.iter().zip(1..) {
-            numbers[*slot as usize] = number;
+        let first = |handle: &u32| Point { branch: *handle, index: 0 };
+        let head = |handle: &u32| order.known(*handle).head();
+        handles
+            .order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
+        for (handle, number) in handles.iter().zip(1..) {
+            numbers[*handle as usize] = number;
         }
         for span in spans.iter_mut() {
             span.branch = numbers[span.branch as usize];
         }
         let spans = sequence.by_branch(spans);
-        Self { sequence, slots, numbers, spans }
+        Self { sequence, handles, numbers, spans }
     }
 
     fn heads(&self) -> impl Iterator<Item = Dot> {
-        self.slots.iter().map(|slot| self.sequence.branch(*slot).head())
+        self.handles.iter().map(|handle| self.sequence.branch(*handle).head())
     }
 
     /// Writes one sequence: the count of its branches, their heads, and then the parent, hook and elements of each.
     /// `replicas` are the writers of all heads, ascending.
     fn write(&self, replicas: &[ReplicaId], to: &mut Encoder<'_>) {
-        to.varint(self.slots.len() as u64);
+        to.varint(self.handles.len() as u64);
         let mut replica = 0;
         let mut counter = 0;
         for head in self.heads() {
@@ -100,8 +101,8 @@ impl<'s> Listed<'s> {
         }
 
         let mut spans = self.spans.as_slice();
-        for (slot, number) in self.slots.iter().zip(1..) {
-            let (above, hook) = self.sequence.order.hook(*slot);
+        for (handle, number) in self.handles.iter().zip(1..) {
+            let (above, hook) = self.sequence.order.hook(*handle);
             to.zigzag(i64::from(number) - i64::from(self.numbers[above as usize]));
             write_hook(hook, to);
             let (here, rest) = spans.split_at(spans.iter().take_while(|span| span.branch == number).count());
@@ -273,17 +274,17 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
 
     let mut sequence = Sequence::with_seed(from.seed());
     // A branch may be written before the one that it hangs on.
-    let mut slots = Vec::from([Some(ROOT)]);
-    slots.resize(rows.len() + 1, None);
+    let mut handles = Vec::from([Some(ROOT)]);
+    handles.resize(rows.len() + 1, None);
     sequence.order.make_room(rows.len());
 
-    // Enter the branches from the top down: climb to the nearest one that has a slot, and then enter those passed.
+    // Enter the branches from the top down: climb to the nearest one that has a handle, and then enter those passed.
     let mut way = Vec::new();
-    for number in 1..slots.len() {
+    for number in 1..handles.len() {
         let mut next = number;
-        let mut slot = loop {
-            if let Some(slot) = slots[next] {
-                break slot;
+        let mut handle = loop {
+            if let Some(handle) = handles[next] {
+                break handle;
             }
             way.push(next);
             // If they hang on each other in a circle, this has no end.
@@ -295,13 +296,13 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         while let Some(next) = way.pop() {
             let order = &mut sequence.order;
             // Nothing hangs on restored text.
-            if order.branch(slot).is_some_and(Branch::is_restored) {
+            if order.branch(handle).is_some_and(Branch::is_restored) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
 
             let branches_before = order.len();
-            let branch = Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]);
-            slot = order.child(slot, &branch);
+            let branch = Branch::new(order.branch(handle), rows[next - 1].1, heads[next - 1]);
+            handle = order.child(handle, &branch);
             // If no branch was added, the bytes list this one twice.
             if order.len() == branches_before {
                 return Err(from.error(DecodeErrorKind::KeyTwice));
@@ -310,12 +311,12 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if branch.place(0).0.depth() > DEPTH_MAX {
                 return Err(from.error(DecodeErrorKind::TooDeep));
             }
-            slots[next] = Some(slot);
+            handles[next] = Some(handle);
         }
     }
 
     for span in spans.iter_mut() {
-        span.branch = slots[span.branch as usize].unwrap_or(ROOT);
+        span.branch = handles[span.branch as usize].unwrap_or(ROOT);
     }
     sequence.load(spans);
     Ok(sequence)

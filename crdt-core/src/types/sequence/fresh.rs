@@ -31,7 +31,7 @@ impl NewElements {
 }
 
 impl Sequence {
-    /// The slot of the branch of such a sequence.
+    /// The handle of the branch of such a sequence.
     pub(crate) const ONLY_BRANCH: u32 = 1;
 
     /// So many characters fit one leaf of the rope.

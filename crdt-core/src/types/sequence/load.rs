@@ -53,22 +53,22 @@ impl Sequence {
         }
         let order = &self.order;
 
-        // Lists the slot of each branch, after the number of elements of its parent that stand before it. They are then
+        // Lists the handle of each branch, after the number of elements of its parent that stand before it. They are then
         // grouped by parent, and sorted within each group.
-        let children: Vec<(u32, u32)> = (1..order.slots() as u32)
-            .filter(|slot| !order.known(*slot).is_restored())
-            .map(|slot| (order.hook(slot).1.after(), slot))
+        let children: Vec<(u32, u32)> = (1..order.handles() as u32)
+            .filter(|handle| !order.known(*handle).is_restored())
+            .map(|handle| (order.hook(handle).1.after(), handle))
             .collect();
         let mut ordered = Vec::with_capacity(spans.len() + children.len());
-        let mut children = Grouped::new(&children, order.slots(), |(_, slot)| order.above(*slot));
-        let place = |slot| (order.hook(slot).1, order.known(slot).head());
-        for slot in 0..order.slots() as u32 {
+        let mut children = Grouped::new(&children, order.handles(), |(_, handle)| order.above(*handle));
+        let place = |handle| (order.hook(handle).1, order.known(handle).head());
+        for handle in 0..order.handles() as u32 {
             children
-                .of(slot)
+                .of(handle)
                 .order_by(|one, other| one.0.cmp(&other.0).then_with(|| place(one.1).cmp(&place(other.1))));
         }
 
-        let mut progress = alloc::vec![Progress { next_child: 0, next_span: usize::MAX }; order.slots()];
+        let mut progress = alloc::vec![Progress { next_child: 0, next_span: usize::MAX }; order.handles()];
         for (at, span) in spans.iter().enumerate().rev() {
             progress[span.branch as usize].next_span = at;
         }

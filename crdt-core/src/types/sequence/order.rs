@@ -1,8 +1,8 @@
 //! The order of all elements of a sequence, known from their names alone.
 //!
 //! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
-//! element, and its *hook* says where it hangs on the branch above. Each known branch has a *slot* here. A *landmark*
-//! caches the slot of a deep branch, so that a lookup need not walk up to the root.
+//! element, and its *hook* says where it hangs on the branch above. Each known branch has a *handle* here. A *landmark*
+//! caches the handle of a deep branch, so that a lookup need not walk up to the root.
 
 use core::cmp::Ordering;
 
@@ -17,20 +17,20 @@ use crate::clock::by_id;
 use crate::clock::dot::Dot;
 use crate::collections::small::{HashTable, SmallVec};
 
-/// The slot of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
+/// The handle of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
 pub(crate) const ROOT: u32 = 0;
 
 /// Landmarks stand at the multiples of this depth. Branches that are at most twice as deep do without them.
 const LANDMARKS_APART: u32 = 64;
 
-/// An element: the slot of its branch, and its number there.
+/// An element: the handle of its branch, and its number there.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Point {
     pub(crate) branch: u32,
     pub(crate) index: u32,
 }
 
-/// The branches on which something known hangs, each in a slot.
+/// The branches on which something known hangs, each under a number: its handle. A freed handle is used again.
 ///
 /// Elements are compared by the way up from their branches to the first one that both share. Each branch also knows one
 /// far above it, chosen so that any way up takes a number of steps that is logarithmic in its length (Myers, *An applicative
@@ -39,7 +39,7 @@ pub(crate) struct Point {
 pub(crate) struct Order {
     nodes: Vec<Node>,
     free: Vec<u32>,
-    /// Finds the branches that hang on a slot, except the one in the very next slot. So the single path of a delta needs no table.
+    /// Finds the branches that hang on a handle, except the one with the very next handle. So the single path of a delta needs no table.
     table: HashTable<u32>,
     /// The branch that was looked up last. Most edits go on there.
     recent: u32,
@@ -54,9 +54,9 @@ pub(crate) struct Order {
 struct Landmark {
     /// The caller's copy of the branch. Holding it keeps its address from being used again.
     theirs: Branch,
-    /// The copy that the slot had then.
+    /// The copy that the handle had then.
     ours: Branch,
-    slot: u32,
+    handle: u32,
 }
 
 #[derive(Clone, Default)]
@@ -92,7 +92,7 @@ impl Landmarks {
 
 #[derive(Clone)]
 struct Node {
-    /// None for the root and for free slots.
+    /// None for the root and for free handles.
     branch: Option<Branch>,
     above: u32,
     /// A branch further up, or the one above.
@@ -102,7 +102,7 @@ struct Node {
     uses: u32,
 }
 
-/// Hashes a branch for the table of slots, by the slot `above` it, its hook and its head. Replicas may write under one
+/// Hashes a branch for the table of handles, by the handle `above` it, its hook and its head. Replicas may write under one
 /// id by mistake, so the head alone is not enough. The id in it is hashed on its own, as somebody may have chosen it;
 /// see `by_id.rs`.
 fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
@@ -142,21 +142,21 @@ impl Order {
         Self { nodes, free: Vec::new(), table: HashTable::new(), recent: ROOT + 1, landmarks: None, seed }
     }
 
-    /// Returns the node in a slot. Tests count these calls, to check the cost of a search.
+    /// Returns the node of a handle. Tests count these calls, to check the cost of a search.
     #[cfg_attr(crdt_small, inline(always))]
-    fn node(&self, slot: u32) -> &Node {
+    fn node(&self, handle: u32) -> &Node {
         #[cfg(test)]
         crate::collections::steps::count();
-        &self.nodes.as_slice()[slot as usize]
+        &self.nodes.as_slice()[handle as usize]
     }
 
     #[cfg_attr(crdt_small, inline(always))]
-    pub(crate) fn above(&self, slot: u32) -> u32 {
-        self.node(slot).above
+    pub(crate) fn above(&self, handle: u32) -> u32 {
+        self.node(handle).above
     }
 
-    /// How many slots there are, used or free.
-    pub(crate) fn slots(&self) -> usize {
+    /// How many handles there are, used or free.
+    pub(crate) fn handles(&self) -> usize {
         self.nodes.len()
     }
 
@@ -166,31 +166,31 @@ impl Order {
     }
 
     #[cfg_attr(crdt_small, inline(always))]
-    pub(crate) fn depth(&self, slot: u32) -> u32 {
-        self.node(slot).depth
+    pub(crate) fn depth(&self, handle: u32) -> u32 {
+        self.node(handle).depth
     }
 
-    /// The branch in a slot; none for the root and for a free slot.
-    pub(crate) fn branch(&self, slot: u32) -> Option<&Branch> {
-        self.node(slot).branch.as_ref()
+    /// The branch of a handle; none for the root and for a free handle.
+    pub(crate) fn branch(&self, handle: u32) -> Option<&Branch> {
+        self.node(handle).branch.as_ref()
     }
 
-    /// The branch in a slot that is neither free nor the root's.
-    pub(crate) fn known(&self, slot: u32) -> &Branch {
-        self.branch(slot).expect("elements are in known branches")
+    /// The branch of a handle that is neither free nor the root's.
+    pub(crate) fn known(&self, handle: u32) -> &Branch {
+        self.branch(handle).expect("elements are in known branches")
     }
 
     /// Who wrote the branch.
-    pub(crate) fn writer(&self, slot: u32) -> Option<ReplicaId> {
-        self.branch(slot).map(|branch| branch.head().replica())
+    pub(crate) fn writer(&self, handle: u32) -> Option<ReplicaId> {
+        self.branch(handle).map(|branch| branch.head().replica())
     }
 
     /// What a branch hangs on, and how. It must not be the root.
-    pub(crate) fn hook(&self, slot: u32) -> (u32, &Hook) {
-        (self.above(slot), self.known(slot).hook())
+    pub(crate) fn hook(&self, handle: u32) -> (u32, &Hook) {
+        (self.above(handle), self.known(handle).hook())
     }
 
-    /// The slot of a branch. If it is new here, it gets one, as does all above it that is new.
+    /// The handle of a branch. If it is new here, it gets one, as does all above it that is new.
     ///
     /// Something must [`hold`](Self::hold) it then.
     #[inline]
@@ -202,47 +202,51 @@ impl Order {
     fn enter_other(&mut self, branch: &Branch) -> u32 {
         self.make_room(branch.depth() as usize);
         let is_deep = branch.depth() > 2 * LANDMARKS_APART;
-        let mut slot = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
-        let mut way = way_down(self.depth(slot), branch);
+        let mut handle = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
+        let mut way = way_down(self.depth(handle), branch);
         while let Some(step) = way.pop() {
-            slot = self.child(slot, step);
+            handle = self.child(handle, step);
             if is_deep && step.depth().is_multiple_of(LANDMARKS_APART) {
-                self.note_landmark(step, slot);
+                self.note_landmark(step, handle);
             }
         }
-        self.recent = slot;
-        slot
+        self.recent = handle;
+        handle
     }
 
-    /// Returns the slot of the nearest valid landmark on the path from a branch up to the root, or else the root.
+    /// Returns the handle of the nearest valid landmark on the path from a branch up to the root, or else the root.
     fn landmark_above(&self, branch: &Branch) -> u32 {
-        let slot_of = |step: &Branch| {
+        let handle_of = |step: &Branch| {
             let landmarks = self.landmarks.as_ref()?;
-            let Landmark { ours, slot, .. } = &landmarks.all[landmarks.position(step)?];
-            // The landmark is valid only while the slot has the same branch. It may have been freed or used again.
-            self.branch(*slot)?.is(ours).then_some(*slot)
+            let Landmark { ours, handle, .. } = &landmarks.all[landmarks.position(step)?];
+            // The landmark is valid only while the handle has the same branch. It may have been freed or used again.
+            self.branch(*handle)?.is(ours).then_some(*handle)
         };
-        branch.way_up().filter(|step| step.depth().is_multiple_of(LANDMARKS_APART)).find_map(slot_of).unwrap_or(ROOT)
+        branch.way_up().filter(|step| step.depth().is_multiple_of(LANDMARKS_APART)).find_map(handle_of).unwrap_or(ROOT)
     }
 
-    /// Records that the caller's branch `theirs` lies in `slot`. Landmarks are found by the address of a branch, and
-    /// the slot may hold an equal copy at another address. Callers get that copy when they read an element from this
+    /// Records that the caller's branch `theirs` has `handle`. Landmarks are found by the address of a branch, and
+    /// the handle may name an equal copy at another address. Callers get that copy when they read an element from this
     /// sequence, and may look it up later. So each of the two copies gets a landmark, with itself as the key `theirs`.
-    fn note_landmark(&mut self, theirs: &Branch, slot: u32) {
+    fn note_landmark(&mut self, theirs: &Branch, handle: u32) {
         // A landmark keeps the caller's branches in memory, so the cache is emptied above a limit. One path takes two
         // landmarks for each `LANDMARKS_APART` branches, and the limit is twice that.
         if self.landmarks.as_ref().is_some_and(|it| it.all.len() > 4 * self.len() / LANDMARKS_APART as usize) {
             self.landmarks = None;
         }
-        let ours = self.known(slot).clone();
+        let ours = self.known(handle).clone();
         for copy in [theirs, &ours] {
-            self.landmarks.get_or_insert_default().insert(Landmark { theirs: copy.clone(), ours: ours.clone(), slot });
+            self.landmarks.get_or_insert_default().insert(Landmark {
+                theirs: copy.clone(),
+                ours: ours.clone(),
+                handle,
+            });
         }
     }
 
     /// Makes room for the first branches at once. Each delta that is written or read starts with none.
     pub(crate) fn make_room(&mut self, branches: usize) {
-        if self.slots() == 1 {
+        if self.handles() == 1 {
             self.nodes.reserve_exact(branches);
             // So many are no single path.
             if branches > DEPTH_MAX as usize {
@@ -253,41 +257,41 @@ impl Order {
 
     /// The deepest branch that is on the way to this one and on the way to the one that was looked up last.
     fn shared_with_recent(&self, branch: &Branch) -> u32 {
-        let mut slot =
+        let mut handle =
             if self.branch(self.recent).is_some() { self.ancestor(self.recent, branch.depth()) } else { ROOT };
-        let mut shared = slot;
-        for theirs in branch.way_up().skip((branch.depth() - self.depth(slot)) as usize) {
-            let ours = self.known(slot);
+        let mut shared = handle;
+        for theirs in branch.way_up().skip((branch.depth() - self.depth(handle)) as usize) {
+            let ours = self.known(handle);
             if ours.is(theirs) {
                 break;
             }
-            slot = self.above(slot);
+            handle = self.above(handle);
             if !ours.hangs_like(theirs) {
-                shared = slot;
+                shared = handle;
             }
         }
         shared
     }
 
-    /// The slot of a branch, if it is known.
+    /// The handle of a branch, if it is known.
     pub(crate) fn find(&self, branch: &Branch) -> Option<u32> {
         self.reach(branch).ok()
     }
 
-    /// The slot of a branch. If it is unknown, the first unknown one on the way there, and the slot that this hangs on.
+    /// The handle of a branch. If it is unknown, the first unknown one on the way there, and the handle that this hangs on.
     pub(crate) fn reach<'b>(&self, branch: &'b Branch) -> Result<u32, (u32, &'b Branch)> {
         let is_deep = branch.depth() > 2 * LANDMARKS_APART;
-        let mut slot = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
-        let mut way = way_down(self.depth(slot), branch);
+        let mut handle = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
+        let mut way = way_down(self.depth(handle), branch);
         while let Some(branch) = way.pop() {
-            slot = self.known_child(slot, branch).ok_or((slot, branch))?;
+            handle = self.known_child(handle, branch).ok_or((handle, branch))?;
         }
-        Ok(slot)
+        Ok(handle)
     }
 
     fn known_child(&self, above: u32, branch: &Branch) -> Option<u32> {
-        let is_it = |slot: &u32| {
-            let node = self.nodes.get(*slot as usize).filter(|node| node.above == above);
+        let is_it = |handle: &u32| {
+            let node = self.nodes.get(*handle as usize).filter(|node| node.above == above);
             node.and_then(|node| node.branch.as_ref()).is_some_and(|known| known.hangs_like(branch))
         };
         if is_it(&(above + 1)) {
@@ -296,11 +300,11 @@ impl Order {
         if self.table.is_empty() { None } else { self.table.find(hash(self.seed, above, branch), is_it).copied() }
     }
 
-    /// Returns the slot of `branch`, whose parent lies in the slot `above`. A new branch gets a slot, and counts as a
+    /// Returns the handle of `branch`, whose parent has the handle `above`. A new branch gets a handle, and counts as a
     /// use of its parent.
     pub(crate) fn child(&mut self, above: u32, branch: &Branch) -> u32 {
-        if let Some(slot) = self.known_child(above, branch) {
-            return slot;
+        if let Some(handle) = self.known_child(above, branch) {
+            return handle;
         }
 
         let Self { nodes, free, table, seed, .. } = self;
@@ -320,10 +324,10 @@ impl Order {
         let node = Node { branch: Some(branch), above, jump, depth: up.depth + 1, uses: 0 };
         nodes[above as usize].uses += 1;
 
-        let slot = match free.pop() {
-            Some(slot) => {
-                nodes[slot as usize] = node;
-                slot
+        let handle = match free.pop() {
+            Some(handle) => {
+                nodes[handle as usize] = node;
+                handle
             }
             None => {
                 nodes.push(node);
@@ -331,67 +335,67 @@ impl Order {
             }
         };
 
-        // A child in the very next slot is found without the table.
-        if slot != above + 1 {
-            let hash_of = |slot: &u32| {
-                let node = &nodes[*slot as usize];
+        // A child with the very next handle is found without the table.
+        if handle != above + 1 {
+            let hash_of = |handle: &u32| {
+                let node = &nodes[*handle as usize];
                 node.branch.as_ref().map_or(0, |branch| hash(*seed, node.above, branch))
             };
-            table.insert_unique(hash_of(&slot), slot, hash_of);
+            table.insert_unique(hash_of(&handle), handle, hash_of);
         }
-        slot
+        handle
     }
 
     /// Notes that so many more elements are in a branch.
-    pub(crate) fn hold(&mut self, slot: u32, elements: u32) {
-        self.nodes[slot as usize].uses += elements;
+    pub(crate) fn hold(&mut self, handle: u32, elements: u32) {
+        self.nodes[handle as usize].uses += elements;
     }
 
     /// The opposite of [`hold`](Self::hold). A branch that nobody needs is forgotten, and so is what only it needed.
     #[inline]
-    pub(crate) fn release(&mut self, slot: u32, elements: u32) {
-        self.nodes[slot as usize].uses -= elements;
-        if self.node(slot).uses == 0 {
-            self.forget(slot);
+    pub(crate) fn release(&mut self, handle: u32, elements: u32) {
+        self.nodes[handle as usize].uses -= elements;
+        if self.node(handle).uses == 0 {
+            self.forget(handle);
         }
     }
 
-    fn forget(&mut self, mut slot: u32) {
-        while slot != ROOT && self.node(slot).uses == 0 {
-            let above = self.above(slot);
-            if slot != above + 1 {
-                let found = self.table.find_entry(hash(self.seed, above, self.known(slot)), |other| *other == slot);
+    fn forget(&mut self, mut handle: u32) {
+        while handle != ROOT && self.node(handle).uses == 0 {
+            let above = self.above(handle);
+            if handle != above + 1 {
+                let found = self.table.find_entry(hash(self.seed, above, self.known(handle)), |other| *other == handle);
                 found.unwrap_or_else(|_| unreachable!("such a branch is in the table")).remove();
             }
-            self.nodes[slot as usize].branch = None;
-            self.free.push(slot);
+            self.nodes[handle as usize].branch = None;
+            self.free.push(handle);
             self.nodes[above as usize].uses -= 1;
-            slot = above;
+            handle = above;
         }
     }
 
     /// The branch at a depth on the way up.
-    pub(crate) fn ancestor(&self, mut slot: u32, depth: u32) -> u32 {
-        while self.depth(slot) > depth {
-            let jump = self.node(slot).jump;
-            slot = if self.depth(jump) >= depth { jump } else { self.above(slot) };
+    pub(crate) fn ancestor(&self, mut handle: u32, depth: u32) -> u32 {
+        while self.depth(handle) > depth {
+            let jump = self.node(handle).jump;
+            handle = if self.depth(jump) >= depth { jump } else { self.above(handle) };
         }
-        slot
+        handle
     }
 
-    /// The branch that hangs on `above` and leads to `slot`; none if `slot` is not below `above`.
-    pub(crate) fn towards(&self, above: u32, slot: u32) -> Option<u32> {
+    /// The branch that hangs on `above` and leads to `handle`; none if `handle` is not below `above`.
+    pub(crate) fn towards(&self, above: u32, handle: u32) -> Option<u32> {
         let depth = self.depth(above);
-        if self.depth(slot) <= depth {
+        if self.depth(handle) <= depth {
             return None;
         }
-        let child = self.ancestor(slot, depth + 1);
+        let child = self.ancestor(handle, depth + 1);
         (self.above(child) == above).then_some(child)
     }
 
     /// Whether a branch is `above` or hangs somewhere on it.
-    pub(crate) fn is_within(&self, slot: u32, above: u32) -> bool {
-        slot == above || self.towards(above, slot).is_some()
+    pub(crate) fn is_within(&self, handle: u32, above: u32) -> bool {
+        handle == above || self.towards(above, handle).is_some()
     }
 
     /// Compares two elements by their order in the sequence, in time logarithmic in their depth.
@@ -429,7 +433,7 @@ impl Order {
             (x, y) = if one.jump == other.jump { (one.above, other.above) } else { (one.jump, other.jump) };
         }
 
-        let key = |slot| (self.known(slot).hook(), self.known(slot).head());
+        let key = |handle| (self.known(handle).hook(), self.known(handle).head());
         key(x).cmp(&key(y))
     }
 
@@ -484,27 +488,27 @@ mod tests {
         let deep = || (0..8).map(|rank| nested(1_000, rank, dot(1))).collect::<Vec<_>>();
         let mut order = Order::with_seed(0);
         // The second time they are equal branches, elsewhere in memory.
-        let slots = [deep(), deep()].map(|deep| {
-            let mut slots = Vec::new();
+        let handles = [deep(), deep()].map(|deep| {
+            let mut handles = Vec::new();
             for (counter, above) in (2..200).zip(deep.iter().cycle()) {
                 let branch = above.beside(0, dot(counter));
                 let steps = branch.depth() - order.depth(order.landmark_above(&branch));
                 assert!(steps <= LANDMARKS_APART || counter < 30, "{steps} steps for letter {counter}");
-                slots.push(order.enter(&branch));
+                handles.push(order.enter(&branch));
                 assert!(order.known(order.recent) == &branch && order.find(&branch) == Some(order.recent));
             }
-            slots
+            handles
         });
-        assert_eq!(slots[0], slots[1]);
+        assert_eq!(handles[0], handles[1]);
     }
 
     #[test]
-    fn a_landmark_whose_slot_was_freed_is_not_followed() {
+    fn a_landmark_whose_handle_was_freed_is_not_followed() {
         let [one, other] = [0, 1].map(|rank| nested(200, rank, Dot::known(ReplicaId::from_u128(1), 1)));
         let mut order = Order::with_seed(0);
-        let slot = order.enter(&one);
-        order.hold(slot, 1);
-        order.release(slot, 1);
+        let handle = order.enter(&one);
+        order.hold(handle, 1);
+        order.release(handle, 1);
         order.enter(&other);
         assert_eq!((order.landmark_above(&one), order.find(&one)), (ROOT, None));
     }

@@ -59,7 +59,7 @@ impl Sequence {
     /// allowed, there is only room further up. Then the writer has to insert these elements anew, together with the others.
     #[inline]
     pub(crate) fn branch_at(&self, elements: usize, next: Dot, len: u32) -> (Branch, Range<usize>) {
-        match self.rope.open_branch(elements).and_then(|slot| self.order.branch(slot)) {
+        match self.rope.open_branch(elements).and_then(|handle| self.order.branch(handle)) {
             Some(open) if may_go_on(open, next) => (open.clone(), elements..elements),
             _ => self.search_branch(elements, next, len),
         }
@@ -163,8 +163,8 @@ fn before_all(order: &Order, first: Point) -> Option<Place> {
 }
 
 /// Right behind the passage that holds a very deep branch, half way up to the root. So names have room to grow again.
-fn half_way_up(order: &Order, slot: u32) -> Place {
-    let (above, hook) = order.hook(order.ancestor(slot, DEPTH_MAX / 2));
+fn half_way_up(order: &Order, handle: u32) -> Place {
+    let (above, hook) = order.hook(order.ancestor(handle, DEPTH_MAX / 2));
     (above, Hook { rank: hook.rank.saturating_add(STEP), ..*hook })
 }
 

@@ -91,11 +91,11 @@ impl Sequence {
     }
 
     /// Sorts the result of [`all_owned`](Self::all_owned) by branch and index, and joins it into the longest runs. The caller may
-    /// renumber the branches first, within the count of slots.
+    /// renumber the branches first, within the count of handles.
     pub(super) fn by_branch(&self, mut spans: Vec<Span>) -> Vec<Span> {
-        // Grouping is enough if each branch is in order already. It costs a step for each slot, so it needs many spans to pay.
-        if cfg!(not(crdt_small)) && self.covered.is_empty() && spans.len() > self.order.slots() / 8 + 1 {
-            spans = Grouped::new(&spans, self.order.slots(), |span| span.branch).into_items();
+        // Grouping is enough if each branch is in order already. It costs a step for each handle, so it needs many spans to pay.
+        if cfg!(not(crdt_small)) && self.covered.is_empty() && spans.len() > self.order.handles() / 8 + 1 {
+            spans = Grouped::new(&spans, self.order.handles(), |span| span.branch).into_items();
         } else {
             spans.order_by_key(|span| u64::from(span.branch) << 32 | u64::from(span.index));
         }

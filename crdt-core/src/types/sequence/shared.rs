@@ -12,12 +12,12 @@ use super::{Meeting, Sequence};
 use crate::clock::dot::DotRun;
 
 impl Sequence {
-    /// Inserts the characters with these dots into the branch in `slot`. Their text lies in the branch `theirs` of
+    /// Inserts the characters with these dots into the branch of `handle`. Their text lies in the branch `theirs` of
     /// `source`. Only a long run can share leaves, and only if no text that an undo has restored is involved. `ROOT` in
     /// `restored` means that the run is not such text.
     #[inline]
-    pub(crate) fn copy(&mut self, dots: DotRun, slot: u32, source: &Self, theirs: u32) {
-        let span = self.span(dots, slot);
+    pub(crate) fn copy(&mut self, dots: DotRun, handle: u32, source: &Self, theirs: u32) {
+        let span = self.span(dots, handle);
         if (span.len as usize) < LARGE || span.restored != ROOT || source.has_restored {
             return self.put(span, &source.text_of(dots, theirs));
         }

@@ -85,7 +85,7 @@ pub(crate) fn written_out(branch: &Branch, index: u32) -> Vec<Step> {
 }
 
 impl Sequence {
-    /// The elements that a reader sees, in order, with the slots of their branches.
+    /// The elements that a reader sees, in order, with the handles of their branches.
     pub(crate) fn shown(&self) -> impl Iterator<Item = (DotRun, u32)> {
         self.live().map(|span| (self.dots(&span), span.owner()))
     }
@@ -130,23 +130,23 @@ impl Author {
         self.last += 1;
         let dots = self.sequence.dots_at(index, elements);
         let mut gone = Gone::new();
-        self.sequence.visit(&mut |run, slot| {
+        self.sequence.visit(&mut |run, handle| {
             let inside = |dots: &&DotRun| dots.first() >= run.first() && dots.last() <= run.last();
-            gone.extend(dots.iter().filter(inside).map(|dots| (self.sequence.branch(slot).clone(), *dots)));
+            gone.extend(dots.iter().filter(inside).map(|dots| (self.sequence.branch(handle).clone(), *dots)));
         });
         self.hear_removal(&gone);
         gone
     }
 
     fn hear(&mut self, typed: &Typed) {
-        let slot = self.sequence.enter(&typed.branch);
-        self.sequence.insert(typed.dots, slot, &typed.text);
+        let handle = self.sequence.enter(&typed.branch);
+        self.sequence.insert(typed.dots, handle, &typed.text);
     }
 
     fn hear_removal(&mut self, gone: &Gone) {
         for (branch, dots) in gone {
-            let slot = self.sequence.enter(branch);
-            self.sequence.remove(*dots, slot, true);
+            let handle = self.sequence.enter(branch);
+            self.sequence.remove(*dots, handle, true);
         }
     }
 
@@ -386,10 +386,10 @@ fn leaves_are_joined_when_little_is_left_in_them() {
     let mut author = Author::new(1);
     let typed = author.type_at(0, &"x".repeat(4_000));
     (1..25).for_each(|nth| _ = author.type_at(4_000 * nth, &"x".repeat(4_000)));
-    let slot = author.sequence.enter(&typed.branch);
+    let handle = author.sequence.enter(&typed.branch);
     let leaves = author.sequence.texts().count();
     for block in (0..100).rev() {
-        author.sequence.remove(DotRun::known(typed.branch.dot(1_000 * block + 1), 999), slot, false);
+        author.sequence.remove(DotRun::known(typed.branch.dot(1_000 * block + 1), 999), handle, false);
     }
     assert!(leaves > 200 && author.sequence.texts().count() < 40, "{} of {leaves}", author.sequence.texts().count());
 }

@@ -57,8 +57,8 @@ impl Replica {
         self.state.validate().unwrap();
         let mut dots = Vec::with_capacity(self.state.len());
         let mut before = Vec::new();
-        for (run, slot) in self.state.sequence.iter().flat_map(|sequence| sequence.shown()) {
-            let branch = self.state.known().branch(slot);
+        for (run, handle) in self.state.sequence.iter().flat_map(|sequence| sequence.shown()) {
+            let branch = self.state.known().branch(handle);
             let mut name = place_of(branch, run.first());
             assert!(before < name);
             name.last_mut().unwrap().0 += run.len() as u32 - 1;
