@@ -114,7 +114,8 @@ impl<K: Element, T: Element> LwwMap<K, T> {
             if sign > 0 {
                 crowded.insert(at, slot);
             } else {
-                crowded.remove(at);
+                let removed = crowded.remove(at);
+                debug_assert_eq!(removed, slot, "a slot was counted before it is taken off");
             }
         } else if value(writes).is_some() {
             self.present = self.present.wrapping_add_signed(sign);

@@ -251,6 +251,7 @@ impl Rope {
     /// The element right before a gap. There must be one in its span.
     pub(crate) fn before(&self, gap: Gap) -> Point {
         let span = self.blocks[gap.block].leaves[gap.leaf].spans[gap.span];
+        debug_assert!(gap.offset > 0, "an element stands before the gap in its span");
         span.skip(gap.offset - 1).first()
     }
 

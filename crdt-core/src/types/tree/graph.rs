@@ -73,7 +73,8 @@ impl Graph {
 
     pub(super) fn remove(&mut self, node: SlotId, edge: SlotId) {
         let at = self.locate(node, edge);
-        self.nodes.at_mut(node).remove(at);
+        let removed = self.nodes.at_mut(node).remove(at);
+        debug_assert_eq!(removed, edge, "no two edges of a node have one weight");
         self.edges.remove(edge);
     }
 
