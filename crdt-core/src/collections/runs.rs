@@ -1,4 +1,4 @@
-//! The part of a set of dots that belongs to one replica: its counters, as *runs* of consecutive numbers.
+//! The part of a set of dots that belongs to one replica: its counters, as runs of consecutive numbers.
 
 use crate::collections::ordered::{At, Ordered};
 

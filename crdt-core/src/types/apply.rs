@@ -2,9 +2,6 @@
 //!
 //! A `Writing` is one planned edit with the rest of its path. A container passes it on to the child that the path
 //! names, and the type at the end performs it. [`UNFIT`] means that the patch was planned for another store.
-//!
-//! *Rows* hold the data of many new items or keys in one buffer. A *whole map* is one in which removing a key wins over
-//! concurrent edits of its value. It stores a list of the concurrently inserted values under each key.
 
 use alloc::boxed::Box;
 

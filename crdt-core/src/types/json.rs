@@ -11,9 +11,6 @@
 //! sweep.rs       finds what is left of removed containers
 //! undo.rs        copies the packed numbers that an undo brings back
 //! ```
-//!
-//! A *packed* array keeps its numbers in one register. The *planner* compares a new value with the stored one, and
-//! lists the writes that it takes as a *patch*.
 
 pub(crate) mod array;
 pub(crate) mod overwrite;

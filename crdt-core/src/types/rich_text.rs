@@ -11,6 +11,9 @@
 //! first.rs      the identity of a first block      parts.rs    very long attributes
 //! formats.rs    plain text, Markdown and HTML
 //! ```
+//!
+//! A *block* is a line of a [`Flow`], and the `\n` before it holds its attributes. An *embed* is an object in a line,
+//! such as an image or a table. A *wrapper* is a list, an item or a quote around blocks.
 
 #[cfg(not(crdt_small))]
 mod assign;

@@ -1,10 +1,7 @@
 //! Views a store through a shape, which is its schema at run time.
 //!
-//! A *place* is the root, a field, the value of a key, or an item. Replicas that disagree about its type may have
-//! stored several kinds of data there, which together are its *slot*. A view shows only the kind that the shape
-//! expects.
-//!
-//! *Red* data is what only commits may write.
+//! A *place* is the root, a field, the value of a key, or an item. Of the kinds of data in its [`Slot`], a view shows
+//! only the one that the shape expects.
 
 use core::any::Any;
 

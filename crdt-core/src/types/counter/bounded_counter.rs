@@ -1,8 +1,7 @@
 //! The counter that never falls below zero.
 //!
-//! Each replica writes only its own *row*, a `Rights`, whose amounts only grow. The *books* cache what all rows add up
-//! to. An edit first computes a *patch*, which is a row with the amounts that it raises. `complete` turns that into the
-//! row to write, and names the older rows that it replaces; see `patch.rs`.
+//! Each replica writes only its own row, a `Rights`, whose amounts only grow. An edit first computes the amounts that
+//! it raises. `complete` turns those into the row to write, and names the older rows that it replaces; see `patch.rs`.
 //!
 //! A *lineage* is the set of ids that end with the same 8 bytes, which a store can keep when it replaces its id.
 

@@ -1,8 +1,7 @@
 //! The counter for keys that can be removed.
 //!
-//! Each increment is an entry under its own dot. Equal increments under consecutive dots are stored as one *run*, and
-//! the runs of one replica are its *row*. An undo restores an increment as a labelled *copy*, and copies with the same
-//! label count once; see `copies.rs`.
+//! Each increment is an entry under its own dot. Equal increments under consecutive dots are stored as one `Run`. An
+//! undo restores an increment as a labelled copy, and copies with the same label count once; see `copies.rs`.
 
 use core::fmt;
 
@@ -62,6 +61,7 @@ pub struct Counter {
     pub(super) copies: Option<Box<Copies>>,
 }
 
+/// The runs of one replica.
 #[derive(Clone)]
 struct Row {
     replica: ReplicaId,

@@ -1,7 +1,7 @@
 //! Rights of bounded counters, for replicas that ask each other for them and need not know the type of the data.
 //!
-//! A replica names a counter by a delta with one *entry* of it, as that holds the path to the counter. At the end of
-//! the path lies a *row*: the running totals of what one replica has minted, spent, granted and reclaimed.
+//! A replica names a counter by a delta with one entry of it, as that holds the path to the counter. At the end of the
+//! path lie the [`Rights`] of one replica.
 
 use crate::state::causal::Causal;
 use crate::state::edit::Transaction;

@@ -1,7 +1,6 @@
 //! Running totals per replica: what counters that only grow are made of.
 //!
-//! A *row* holds the totals of one replica, such as its increments and its decrements, which are its *parts*. A counter
-//! *stands alone* if it is used outside a `Causal`. Its rows then have no dots, and merge by the maximum of each part.
+//! Outside a `Causal`, a counter *stands alone*. Its rows then have no dots, and merge by the maximum of each part.
 
 mod parts;
 
@@ -118,6 +117,7 @@ pub(super) struct Totals<T: Total> {
     recent: At,
 }
 
+/// The totals of one replica, such as its increments and its decrements.
 #[derive(Clone)]
 struct Row<T> {
     replica: ReplicaId,

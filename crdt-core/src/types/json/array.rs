@@ -1,11 +1,10 @@
 //! The order of an array.
 //!
-//! A *packed* array has its numbers in its tag, and no entry for each. Its items have fixed names in its list, whether
-//! or not an entry keeps them there. So other items can be put between them, and they can be moved. Under the index of
-//! each, the array's map has its later value, or a flag once it is removed.
+//! A packed array has its numbers in its tag, and no entry for each; see `shown.rs`. Its items have fixed names in its
+//! list, whether or not an entry keeps them there. So other items can be put between them, and they can be moved. Under
+//! the index of each, the array's map has its later value, or a flag once it is removed.
 //!
-//! The *tag* of an array is the register value that stands for it. Its *list* and its *map* lie beside that register;
-//! see `shown.rs`. An *ordinary* item has an entry in the list, and holds its own value.
+//! An *ordinary* item has an entry in the list, and holds its own value.
 
 use alloc::vec::Vec;
 

@@ -1,11 +1,11 @@
 //! Writes a new value of JSON as [rows](crate::state::rows), in the layout of `shown.rs`.
 //!
 //! A value is a [`Tag`] of the row format, then what its register holds, then its content or an end mark. The register
-//! holds a scalar, `{}` or `[]` for a container, the numbers of a *packed* array, or the number of pieces of a long
+//! holds a scalar, `{}` or `[]` for a container, the numbers of a packed array, or the number of pieces of a long
 //! string.
 //!
-//! The `Tag` has two flags. A *timed* value takes a timestamp of its own, and the values inside it share that. A value
-//! *with an id* keeps its content under that id, apart from the content of concurrent values at the same place.
+//! The `Tag` has two flags. One gives the value a timestamp of its own, which the values inside it share. The other
+//! gives it an id, under which its content lies apart from that of concurrent values at the same place.
 //!
 //! Rows hold the data of new items or keys in one buffer. `is_whole` selects the layout of `WholeJson`, in which one of
 //! two concurrently created containers wins whole, while `Json` merges them.

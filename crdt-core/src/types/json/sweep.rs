@@ -1,8 +1,7 @@
-//! Finds the *remains* of removed containers: the edits in them that their removal had not seen.
+//! Finds the remains of removed containers: the edits in them that their removal had not seen.
 //!
-//! No reader sees remains, so writes *sweep* them away from the containers on their path. A container's content lies
-//! beside a register with its *tag*, and is remains once no tag there owns it. In `WholeJson`, a tag may have an id,
-//! under which its content lies. See `shown.rs`.
+//! No reader sees remains, so writes sweep them away from the containers on their path. The content of a container
+//! becomes remains once no tag in the register beside it owns it; see `shown.rs`.
 
 use alloc::vec::Vec;
 

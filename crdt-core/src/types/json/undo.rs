@@ -1,7 +1,7 @@
 //! Lets an undo treat the numbers of a packed array like values with entries of their own.
 //!
 //! A packed number lies in its array's tag, and a later write only covers it; see `array.rs`. The undo of that write
-//! also writes a *copy* of the number under its index, with the time of the tag. Such copies go with their tag.
+//! also writes a copy of the number under its index, with the time of the tag. Such copies go with their tag.
 
 use super::shown::parts;
 use crate::clock::dot_set::DotSet;

@@ -1,9 +1,7 @@
 //! Decides which entries of JSON no reader sees.
 //!
-//! JSON is stored in ordinary maps, lists and registers. Each place has a register with a scalar or a *tag*, which
-//! stands for an object or an array. The container's *content* lies beside that register, and shows only while a tag
-//! that *owns* it wins there. A [`Slot`] is all that is stored at one place. A *packed* array has its numbers in its
-//! tag. See `shown.rs` and `array.rs`.
+//! The content of a container shows only while a tag that owns it wins in the register beside it. See `shown.rs` and
+//! `array.rs` for the layout.
 //!
 //! ```text
 //! Ann sets /size/width to 3  ∥  Bob sets /size to "large"

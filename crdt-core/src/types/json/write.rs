@@ -1,6 +1,6 @@
 //! Makes one edit of JSON in the maps, lists and registers that store it.
 //!
-//! An edit names its place by the *path* that a reader sees. A [`Cursor`] turns that into a *route* through the stored
+//! An edit names its place by the path that a reader sees. A [`Cursor`] turns that into a *route* through the stored
 //! data, which also has the marker of `WholeJson` and the ids of containers. See `shown.rs` for the layout.
 //!
 //! ```text
@@ -8,9 +8,9 @@
 //! route:  marker · "size" · id of that object · "width"
 //! ```
 //!
-//! An item of a *packed* array lies under its index in a map, and enters the array's list only when it is needed there;
-//! see `array.rs`. New containers are written as [rows](crate::state::rows), which add many entries in one pass. Each
-//! edit also *sweeps* the *remains* of removed containers from the objects on its path; see `sweep.rs`.
+//! An item of a packed array enters the array's list only when it is needed there; see `array.rs`. New containers are
+//! written as [rows](crate::state::rows), which add many entries in one pass. Each edit also sweeps the objects on its
+//! path; see `sweep.rs`.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;

@@ -1,10 +1,4 @@
 //! The cursor of a list: everything but what is inside the items.
-//!
-//! An item is *named* by the place in a *branch* of the sequence where it was inserted, and a move gives it another
-//! place. The *rule* of a branch says whether its items are *whole*, so that a removal beats concurrent edits in them.
-//! Such edits are then *remains*, which the next writer removes; see `rule.rs`.
-//!
-//! An item is *lone* if it is gone, but still has entries that its removal had not seen.
 
 use core::ops::{Range, RangeBounds};
 

@@ -1,10 +1,7 @@
 //! Finds the items of a list by their ids.
 //!
-//! The items are stored by the place where they were inserted, each in a *slot*. Short lists are scanned. Longer ones
-//! have a hash table from ids to slots.
-//!
-//! The *id* of an item is the dot of its insertion. Its `place` is its position in the list, or `None` while it is
-//! hidden.
+//! The items are stored by the place where they were inserted, while the id of an item is the dot of its insertion.
+//! Short lists are scanned. Longer ones have a hash table from ids to slots.
 
 use core::cell::Cell;
 

@@ -1,11 +1,8 @@
 //! Adds new items from [rows](crate::state::rows), which encode the data of many items as one edit.
 //!
-//! The items follow each other in one *branch* of the sequence, as single inserts would put them. The *rule* of a
-//! branch says whether its items are whole; see `rule.rs`. The functions that read rows call `visit` with the dots and
-//! the place of each entry that they add, and return `None` if the rows do not fit the type.
-//!
-//! An item is *whole* if removing it wins over concurrent edits in it. A `fill` is rows with the dots and times that
-//! they take. To *settle* an item is to show it at the position that its entries give it.
+//! The items follow each other in one branch of the sequence, as single inserts would put them. The functions that read
+//! rows call `visit` with the dots and the place of each entry that they add, and return `None` if the rows do not fit
+//! the type.
 
 use alloc::boxed::Box;
 

@@ -1,9 +1,8 @@
 //! Decides which entries of a list no reader sees: those of whole items that are gone or have lost, and moves that have
 //! lost.
 //!
-//! A *whole* item is there only while its insertion is, or a copy of that. A *plain* item is also kept there by any
-//! data in it. Under each key of a whole map lies a list of the values that were inserted concurrently, and only the
-//! last one shows.
+//! Under each key of a whole map lies a list of the values that were inserted concurrently, and only the last one
+//! shows. `rule.rs` says which items are whole.
 //!
 //! ```text
 //! edit a whole item    ∥  remove it           the edit is hidden

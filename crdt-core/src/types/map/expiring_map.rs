@@ -2,7 +2,7 @@
 //!
 //! Each entry is written with a deadline, and a key expires at the latest deadline of its entries. Expired keys stay
 //! stored until an edit removes them. `by_deadline` indexes the slot of each key by its deadline, and has to follow
-//! each *graft*, which adds entries, and each *prune*, which removes some.
+//! each entry that comes or goes.
 
 mod dated;
 mod touch;

@@ -1,7 +1,4 @@
 //! The map whose keys only grow.
-//!
-//! Each key and its value lie in a numbered *slot*, by which the index of live dots finds an entry. `Twins` pairs the
-//! slots of equal long keys in two maps, so that a merge does not hash such a key for each entry.
 
 use core::borrow::Borrow;
 use core::fmt;

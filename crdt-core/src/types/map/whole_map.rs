@@ -1,8 +1,8 @@
 //! The map whose values are there whole, or not at all.
 //!
-//! Each key stores a list of the values that were inserted concurrently, and a reader sees the last one. Edits in a
-//! value that its removal had not seen are *remains*. They stay hidden until a writer *sweeps* them away, and a key
-//! with only remains is *vacant*. *Rows* hold the data of many new keys in one buffer.
+//! Each key stores a list of the values that were inserted concurrently, and a reader sees the last one. As in any
+//! list, the remains of a removed value stay hidden until a writer sweeps them away. A key with only remains is
+//! *vacant*.
 
 use core::borrow::Borrow;
 use core::fmt;

@@ -1,11 +1,9 @@
 //! What other programs wrote into the typed fields of a struct, where the Rust types would not encode it alike.
 //!
-//! A *converted* entry lies in its field, too, under the same dot. An *unfit* one lies only here. Entries of the struct carry the
-//! original, so deltas, undo and repair pass it on without knowing of it. The code of [`fields!`](crate::fields) calls all this.
-//!
-//! The *original* of an entry is the entry as its writer wrote it. It is converted if the Rust type can hold its value
-//! in another *spelling*, such as `2.0` for `2`, and unfit if it cannot hold it at all. A `Node` is a store without
-//! Rust types.
+//! An entry is *converted* if the Rust type can hold its value in another spelling, such as `2.0` for `2`. It then lies
+//! in its field, too, under the same dot. An *unfit* one, which the type cannot hold at all, lies only here. Entries of
+//! the struct carry the [`Original`], so deltas, undo and repair pass it on without knowing of it. The code of
+//! [`fields!`](crate::fields) calls all this.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

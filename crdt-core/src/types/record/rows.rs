@@ -1,10 +1,7 @@
 //! Builds the fields of a struct and the keys of a map from [rows](crate::state::rows).
 //!
-//! A *node* is the store of one kind under one name. Each function calls `visit` with the dots and the place of each
-//! entry that it adds, and returns `None` if the rows do not fit.
-//!
-//! Rows hold the data of new items or keys in one buffer, as nested *bodies* that each follow a *tag* with their kind.
-//! A *whole map* is one in which removing a key wins over concurrent edits of its value.
+//! Each function calls `visit` with the dots and the place of each entry that it adds, and returns `None` if the rows
+//! do not fit.
 
 use alloc::boxed::Box;
 use alloc::string::String;

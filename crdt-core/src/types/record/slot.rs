@@ -9,6 +9,7 @@ use super::{Document, DocumentItem, DocumentList, DocumentMap, Node};
 use crate::codec::Kind;
 use crate::{LwwRegister, Value};
 
+/// All that is stored at one place. Replicas that disagree about its type may have stored several kinds of data there.
 #[derive(Clone, Copy)]
 pub(crate) enum Slot<'a, 'name> {
     Empty,

@@ -1,8 +1,4 @@
 //! A [`WholeMap`](crate::WholeMap) whose types are known only at run time.
-//!
-//! Each key stores a list of the values that were inserted concurrently, and a reader sees the last one. Edits in a
-//! value that its removal had not seen are *remains*, which stay hidden until a writer *sweeps* them away. *Rows* hold
-//! the data of many new keys in one buffer, and `Times` their timestamps.
 
 use alloc::boxed::Box;
 

@@ -1,13 +1,10 @@
 //! Assigns blocks to a rich text: writes the differences between two lists of blocks, and keeps what others have
 //! changed.
 //!
-//! Most functions take three *sides*: `now` is what is stored, `base` is what the caller started from, and `next` is
-//! the caller's data. Each side becomes a list of *tokens*, one for each character and embed, and a `\n` for the start
-//! of each block. Two diffs link the tokens: `present` gives the stored token of each in the base, and `kept` gives the
-//! token in the base of each in the data. The text is written first, then the marks, and then attributes and tables.
-//!
-//! A *flow* is the main text or a cell, and a *track* is a row or a column of a table. A line is *gone* if an editor
-//! has deleted its block but had to leave the empty line; see `first.rs`.
+//! Most functions take three sides: `now` is what is stored, `base` is what the caller started from, and `next` is the
+//! caller's data. Each side becomes a list of [`Token`]s. Two diffs link them: `present` gives the stored token of each
+//! in the base, and `kept` gives the token in the base of each in the data. The text is written first, then the marks,
+//! and then attributes and tables.
 //!
 //! Pages do this in `fields/rich`, with the code that their editors need anyway. `http-rich.test.mjs` compares both.
 

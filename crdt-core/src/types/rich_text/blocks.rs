@@ -1,8 +1,6 @@
 //! The blocks of a rich text as checked data. [`RichText::to_value`](super::RichText::to_value) has their plain form.
 //!
-//! A *flow* is the main text or a cell of a table, and consists of *blocks*, such as paragraphs. A block holds
-//! *inlines*: runs of text with their marks, and *embeds*, such as images and tables. The `Parser` validates plain
-//! data, and its errors have the path to the fault.
+//! The [`Parser`] validates plain data, and its errors have the path to the fault.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

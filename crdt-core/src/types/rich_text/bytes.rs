@@ -10,10 +10,6 @@
 //!
 //! The places that the styles of a flow name form a sequence of their own, as the characters may be gone or in another delta.
 //! What no flow has is left out.
-//!
-//! A *flow* is the main text or a cell of a table. A *style* is a mark or an attribute, and a `Held` is one with its
-//! dot. Its *shape* says which it is, and how many *places* it names, which are positions of characters. Its *rank*
-//! decides between styles with one key.
 
 use alloc::string::String;
 use alloc::sync::Arc;

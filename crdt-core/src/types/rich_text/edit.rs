@@ -1,11 +1,9 @@
-//! The edits of a *flow*, which is the main text or one cell.
+//! The edits of a flow.
 //!
-//! Marks and attributes are both *styles*: a value under a key, tied to characters. Styles with the same key at one
-//! place are *rivals*, and the highest *rank* wins. So an edit writes a style that outranks its rivals, and then
-//! *retires* (removes) or *sweeps* those that no longer show. A `Window` gives the styles of a range, and a *stroke* is
-//! a range on which one mark wins.
+//! Styles with the same key at one place are *rivals*, and the highest rank wins. So an edit writes a style that
+//! outranks its rivals, and then removes those that no longer show.
 //!
-//! An editor may copy the attributes of a block to another line, where readers see the *originals* in place of the
+//! An editor may copy the attributes of a block to another line, where readers see the originals in place of the
 //! copies; see `first.rs`.
 
 use core::ops::{Range, RangeBounds};

@@ -12,9 +12,7 @@
 //! loose attribute with the empty key is a *marker*: it says that the block around it takes its originals from that
 //! place.
 //!
-//! A *style* is a mark or an attribute, and a `Held` is one with its dot and its place. Of the styles with one key,
-//! that of the highest *rank* shows. A `Window` has the styles of a range. A *wrapper* is a list, an item or a quote
-//! around blocks.
+//! A line is *gone* if an editor has deleted its block but had to leave the empty line.
 
 use core::ops::Range;
 

@@ -1,11 +1,10 @@
-//! A *flow*: one text with its *styles*, which are marks and attributes.
+//! One text with its styles.
 //!
 //! A style is tied to up to three *places*, which are positions of characters that stay valid after the character is
 //! deleted. In memory a place is a `Point` in this flow's sequence, and in an entry it is a `Name`, which any replica
-//! can resolve. A `Held` is a style together with its dot and its places.
+//! can resolve.
 //!
-//! Places lie in *branches* of the sequence. A *block* is a line of the text, and the `\n` before it holds its
-//! attributes. The first block has no such character; see `first.rs`.
+//! The first block has no `\n` to hold its attributes; see `first.rs`.
 
 use core::fmt;
 use core::ops::{Range, RangeBounds};

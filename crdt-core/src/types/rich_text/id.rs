@@ -3,8 +3,7 @@
 //! The id of a table, row or column ends with a *stamp* of the dot that made it. It stays as it is when an undo copies entries.
 //! It changes only when that dot moves to another replica id, as another table may have been made under the same dot.
 //!
-//! Rows and columns are called *tracks*. They are ordered by their ids, which are fractions between 0 and 1, so a new
-//! one fits between any two.
+//! Rows and columns are ordered by their ids, which are fractions between 0 and 1, so a new one fits between any two.
 
 use alloc::string::String;
 use alloc::sync::Arc;

@@ -3,9 +3,8 @@
 //!
 //! Interval trees of libraries need keys that are `Ord`. Places can only be compared through their sequence.
 //!
-//! A *style* is a mark or an attribute, and a `Held` is one with its *places*, which are positions of characters. A
-//! mark may *expand* beyond its last place, up to its `bound`, or to the end of the block if its shape is `Open`. Open
-//! marks come last in the tree. Of the marks with one key, that of the highest *rank* shows.
+//! A mark may expand beyond its last place, up to its `bound`, or to the end of the block if its shape is `Open`. Open
+//! marks come last in the tree.
 
 use core::cmp::Ordering;
 

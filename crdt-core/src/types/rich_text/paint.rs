@@ -1,10 +1,8 @@
 //! Decides which styles a reader sees.
 //!
-//! A *style* is a mark or an attribute: a value under a key. Where several have the same key, the greatest wins. A null
-//! value can win too, and then nothing shows, which is how a mark is removed. A *stroke* is a range of characters on
-//! which one mark wins. The methods here work on a `Window`, which has the styles of one range of a text. Its `marks`
-//! are sorted so that the greatest of a key comes last. A `\n` starts a block and has no marks, so `trimmed` cuts those
-//! off the ends of a range.
+//! Where several styles have the same key, the greatest wins. A null value can win too, and then nothing shows, which
+//! is how a mark is removed. The methods here work on a `Window`, whose `marks` are sorted so that the greatest of a
+//! key comes last. A `\n` starts a block and has no marks, so `trimmed` cuts those off the ends of a range.
 
 use core::ops::Range;
 

@@ -1,7 +1,4 @@
 //! A rich text as one plain value, in the form of its snapshot in JavaScript.
-//!
-//! A *flow* is the main text or a cell of a table. A *block* is a line of it, and an *embed* is an object in a line,
-//! such as an image or a table. A line is *gone* if an editor has deleted its block but had to leave the empty line.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;

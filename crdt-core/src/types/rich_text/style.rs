@@ -1,4 +1,4 @@
-//! Marks and attributes. Both are *styles*: a value under a key, for some places of a flow.
+//! Marks and attributes.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -60,7 +60,10 @@ impl Shape {
     }
 }
 
-/// Of styles with one key, the greatest shows. No dot decides, so the copy that an undo makes wins or loses as its original did.
+/// A mark or an attribute: a value under a key, for some places of a flow.
+///
+/// Of styles with one key, the greatest shows. No dot decides, so the copy that an undo makes wins or loses as its
+/// original did.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Style {
     pub(super) key: String,
@@ -115,7 +118,7 @@ impl Style {
     }
 }
 
-/// A style in a flow.
+/// A style in a flow, with its dot and its places.
 #[derive(Clone)]
 pub(super) struct Held {
     pub(super) dot: Dot,

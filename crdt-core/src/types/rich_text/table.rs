@@ -1,8 +1,7 @@
 //! Tables. Each cell is a flow of its own: in one text, what is typed into a removed cell would end up in its neighbour.
 //!
-//! A *flow* is one text with its *styles*, which are marks and attributes. Each row and column has a flow too, for its
-//! attributes. Such a *track* exists while it has the attribute `HERE`, or any of its cells has text. A table stands in
-//! another flow as an *embed*, a character whose attribute names the table's id.
+//! Each row and column has a flow too, for its attributes. It exists while it has the attribute `HERE`, or any of its
+//! cells has text. A table stands in another flow as an embed, whose attribute names the table's id.
 
 use core::ops::{Range, RangeBounds};
 

@@ -1,10 +1,8 @@
 //! Decides which styles of a rich text no reader sees: those that have lost, and those whose characters, rows or
 //! columns are gone. A rich text hides no text.
 //!
-//! A *style* is a mark on a range, or an attribute of a block or a flow. A *flow* is the main text or a cell of a
-//! table. A style names its characters by their `names`, which outlast them. Of the styles with one key at one place,
-//! that of the highest *rank* shows. A writer ranks a style above all that it has seen there, so two styles of equal
-//! rank were concurrent. A null value hides the styles below it.
+//! A style names its characters by their `names`, which outlast them. A writer ranks a style above all that it has seen
+//! at its place, so two styles of equal rank were concurrent. A null value hides the styles below it.
 //!
 //! ```text
 //! Ann colours "green tea" red (rank 0)  ∥  Bob colours "tea" yellow (rank 0), and wins the tie
@@ -12,11 +10,8 @@
 //! Ann's mark still shows on "green ", so it is not hidden. But it has lost a part, which Bob's mark *covers*.
 //! ```
 //!
-//! A [`Window`] is a range of a flow with the styles that reach into it.
-//!
 //! A `Visibility` query asks whether a reader sees the entry of one dot, and what shows instead. The report of
-//! conflicts is made from the answers. The `Shape` of a style says what it is for: a mark is `Fixed`, or it *expands*
-//! over text typed at its end, up to a third named character (`Bounded`) or to the end of the block (`Open`).
+//! conflicts is made from the answers.
 
 use core::ops::Range;
 

@@ -1,12 +1,9 @@
 //! A range of a flow, with the styles that reach into it and the attributes of its blocks. It costs what is in the range.
 //!
-//! A *flow* is one text with its *styles*, which are marks and attributes. A `Held` is a style with its *places*, which
-//! are positions of characters that stay valid after those are removed. A *block* is a line, and the `\n` before it
-//! holds its attributes. A mark that is not `Fixed` *expands* over text behind its last character, up to its third
-//! place or the end of the block.
+//! A mark that is not `Fixed` expands over text behind its last character, up to its third place or the end of the
+//! block.
 //!
-//! An editor may copy the attributes of a block to another line. Readers then see the *originals*, and a *marker* says
-//! where those are; see `first.rs`.
+//! An editor may copy the attributes of a block to another line. Readers then see the originals; see `first.rs`.
 
 use core::ops::Range;
 
@@ -22,6 +19,7 @@ use crate::types::sequence::Point;
 /// The margin that takes in the whole of the first and the last block.
 pub(super) const WHOLE: usize = usize::MAX;
 
+/// A range of a flow, with the styles that reach into it.
 pub(super) struct Window<'a> {
     /// What was asked for, with the margins.
     pub(super) range: Range<usize>,

@@ -12,9 +12,7 @@
 //!
 //! The dot of an element follows from its branch and its number, so it is not written.
 //!
-//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
-//! element, and its *hook* says where it hangs on the branch above. In memory a branch is known by its *handle*, and in
-//! the bytes by its *number*. A *span* is a run of consecutive elements in one branch.
+//! In memory a branch is known by its handle, and in the bytes by its number among those that are written.
 
 use alloc::vec::Vec;
 

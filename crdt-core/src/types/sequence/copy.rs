@@ -2,9 +2,6 @@
 //!
 //! The name of a move follows from its dot, so a copy cannot have the name of its original. It hangs right behind that. So
 //! it stands to all other elements as the original did.
-//!
-//! A *name* is a branch and an index in it. A *branch* is a run of elements by one writer. It hangs on one side of an
-//! element of the branch above, and its *rank* orders it among the others there.
 
 use core::cmp::Ordering;
 

@@ -1,7 +1,4 @@
 //! Makes the sequence of a new text or list at once. All its elements lie in one branch at the root, so nothing is searched.
-//!
-//! A *branch* is a run of elements by one writer. The `Order` counts the uses of each branch, and the `Rope` holds the
-//! elements as *spans* of consecutive ones.
 
 use alloc::vec::Vec;
 

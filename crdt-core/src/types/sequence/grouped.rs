@@ -10,7 +10,8 @@ pub(super) struct Grouped<T> {
 }
 
 impl<T: Copy> Grouped<T> {
-    /// Groups the `given` items by `handle_of`, which returns the number of an item's branch. That must be below `handles`.
+    /// Groups the `given` items by `handle_of`, which returns the number of an item's branch. That must be below
+    /// `handles`.
     pub(super) fn new(given: &[T], handles: usize, handle_of: impl Fn(&T) -> u32) -> Self {
         let mut items = given.to_vec();
         // Count the items of each handle, and sum the counts. Each entry is then the end of its group.

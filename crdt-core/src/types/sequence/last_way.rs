@@ -1,9 +1,8 @@
 //! Caches the encoding of the last element that a connection has sent or received.
 //!
-//! An element is named by its index in a *branch*, which is a run by one writer, and by the *way* to that branch: the
-//! path of branches from the root. The next keystroke mostly goes on in the same branch, and then has the same bytes
-//! except for its index. On a miss, `single.rs` encodes or decodes the way in full. The cache lives in the *memo* of
-//! the encoder or decoder.
+//! An element is named by its index in a branch, and by the *way* to that branch: the path of branches from the root.
+//! The next keystroke mostly goes on in the same branch, and then has the same bytes except for its index. On a miss,
+//! `single.rs` encodes or decodes the way in full. The cache lives in the `Memo` of the encoder or decoder.
 
 use alloc::vec::Vec;
 

@@ -2,8 +2,7 @@
 //!
 //! Otherwise, what somebody types at the end of a paragraph could land in the paragraph that another one appends.
 //!
-//! A *branch* is a run of elements by one writer. Its *hook* names the element that it hangs at, the side, and a
-//! *rank*. On the left of an element, a higher rank stands nearer to it. Typed text mostly has the rank 0.
+//! On the left of an element, a hook of a higher rank stands nearer to it. Typed text mostly has the rank 0.
 
 use super::Sequence;
 use super::branch::{Branch, Hook, STEP, Side};

@@ -1,9 +1,7 @@
 //! Puts many elements in order at once, by one walk through the tree of their branches.
 //!
-//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
-//! element, and its *hook* says where it hangs on the branch above. A *span* is a run of consecutive elements of one
-//! branch. The walk is in order: it emits the elements of a branch up to the hook of its next child, then all of that
-//! child, and so on. That avoids one search for each span.
+//! The walk is in order: it emits the elements of a branch up to the hook of its next child, then all of that child,
+//! and so on. That avoids one search for each span.
 
 use alloc::vec::Vec;
 
@@ -53,8 +51,8 @@ impl Sequence {
         }
         let order = &self.order;
 
-        // Lists the handle of each branch, after the number of elements of its parent that stand before it. They are then
-        // grouped by parent, and sorted within each group.
+        // Lists the handle of each branch, after the number of elements of its parent that stand before it. They are
+        // then grouped by parent, and sorted within each group.
         let children: Vec<(u32, u32)> = (1..order.handles() as u32)
             .filter(|handle| !order.known(*handle).is_restored())
             .map(|handle| (order.hook(handle).1.after(), handle))

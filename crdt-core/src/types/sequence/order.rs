@@ -1,8 +1,4 @@
 //! The order of all elements of a sequence, known from their names alone.
-//!
-//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
-//! element, and its *hook* says where it hangs on the branch above. Each known branch has a *handle* here. A *landmark*
-//! caches the handle of a deep branch, so that a lookup need not walk up to the root.
 
 use core::cmp::Ordering;
 
@@ -39,7 +35,8 @@ pub(crate) struct Point {
 pub(crate) struct Order {
     nodes: Vec<Node>,
     free: Vec<u32>,
-    /// Finds the branches that hang on a handle, except the one with the very next handle. So the single path of a delta needs no table.
+    /// Finds the branches that hang on a handle, except the one with the very next handle. So the single path of a
+    /// delta needs no table.
     table: HashTable<u32>,
     /// The branch that was looked up last. Most edits go on there.
     recent: u32,
@@ -49,7 +46,7 @@ pub(crate) struct Order {
     seed: u64,
 }
 
-/// A deep branch that was looked up.
+/// The handle of a deep branch that was looked up, so that the next lookup need not walk up to the root.
 #[derive(Clone)]
 struct Landmark {
     /// The caller's copy of the branch. Holding it keeps its address from being used again.
@@ -102,9 +99,9 @@ struct Node {
     uses: u32,
 }
 
-/// Hashes a branch for the table of handles, by the handle `above` it, its hook and its head. Replicas may write under one
-/// id by mistake, so the head alone is not enough. The id in it is hashed on its own, as somebody may have chosen it;
-/// see `by_id.rs`.
+/// Hashes a branch for the table of handles, by the handle `above` it, its hook and its head. Replicas may write under
+/// one id by mistake, so the head alone is not enough. The id in it is hashed on its own, as somebody may have chosen
+/// it; see `by_id.rs`.
 fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
     let hook = branch.hook();
     let head = branch.head();
@@ -278,7 +275,8 @@ impl Order {
         self.reach(branch).ok()
     }
 
-    /// The handle of a branch. If it is unknown, the first unknown one on the way there, and the handle that this hangs on.
+    /// The handle of a branch. If it is unknown, the first unknown one on the way there, and the handle that this hangs
+    /// on.
     pub(crate) fn reach<'b>(&self, branch: &'b Branch) -> Result<u32, (u32, &'b Branch)> {
         let is_deep = branch.depth() > 2 * LANDMARKS_APART;
         let mut handle = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };

@@ -8,10 +8,8 @@
 //!
 //! Near the root that is plain Fugue. The deeper a place is, the more is done to keep names from growing: see the depths below.
 //!
-//! A *branch* is a run of elements by one writer, and its *head* is the dot of the first. Its *hook* names the element
-//! of the branch above at which it hangs, the side, and a *rank* that orders the branches there. The *name* of an
-//! element lists all branches up to the root, so it grows with the depth. A *passage* is what one writer types in one
-//! go.
+//! A *passage* is what one writer types in one go. The name of an element lists all branches up to the root, so it
+//! grows with the depth.
 
 use core::cmp::Ordering;
 use core::ops::Range;

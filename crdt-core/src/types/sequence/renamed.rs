@@ -1,8 +1,6 @@
 //! The names of elements whose edits move to another id; see [`Checkpoint`](crate::internal::Checkpoint).
 //!
-//! A *name* is a branch and an index in it. A *branch* is a run of elements by one writer: its *head* is the dot of the
-//! first, and its *hook* says where it hangs on the branch above. A `Renaming` gives a writer's dots since the
-//! checkpoint to a new id, whose counters begin at 1.
+//! A `Renaming` gives a writer's dots since the checkpoint to a new id, whose counters begin at 1.
 
 use super::branch::{Branch, END, Hook, Name, Side};
 use crate::clock::dot::Dot;

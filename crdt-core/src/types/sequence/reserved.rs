@@ -2,10 +2,6 @@
 //!
 //! Others hang their branches on elements that they have seen, or at ranks that are not reserved. So nothing of theirs gets
 //! between two reserved branches that they have not seen.
-//!
-//! A *branch* is a run of elements by one writer, and its *head* is the dot of the first. It hangs on one side of an
-//! element of the branch above, and its *rank* orders it among the others there. A *passage* is what one writer types
-//! in one go.
 
 use core::ops::Range;
 

@@ -5,9 +5,6 @@
 //!
 //! Several dots can then share a place: two writers have restored the character, or the removal has not arrived yet. A
 //! reader sees the greatest dot, which is in the rope. It *covers* the others, which wait here.
-//!
-//! A *branch* is a run of elements by one writer, and its *hook* says where it hangs on the branch above. A *span* is a
-//! run of consecutive elements in one branch. The *rope* holds the spans that a reader sees, in order.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -93,7 +90,8 @@ impl Sequence {
     /// Sorts the result of [`all_owned`](Self::all_owned) by branch and index, and joins it into the longest runs. The caller may
     /// renumber the branches first, within the count of handles.
     pub(super) fn by_branch(&self, mut spans: Vec<Span>) -> Vec<Span> {
-        // Grouping is enough if each branch is in order already. It costs a step for each handle, so it needs many spans to pay.
+        // Grouping is enough if each branch is in order already. It costs a step for each handle, so it needs many
+        // spans to pay.
         if cfg!(not(crdt_small)) && self.covered.is_empty() && spans.len() > self.order.handles() / 8 + 1 {
             spans = Grouped::new(&spans, self.order.handles(), |span| span.branch).into_items();
         } else {

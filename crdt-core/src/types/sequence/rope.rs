@@ -1,14 +1,12 @@
 //! The elements of a sequence in their order, with their text.
 //!
-//! A *span* is a run of neighbouring elements with consecutive numbers in one *branch*, which is a run by one writer. A
-//! span of removed elements is a *grave*: a tombstone that has no text and is kept only for a while. Spans lie in
-//! *leaves*, and leaves in *blocks*. A *gap* is a position between two elements. Indexes and lengths count only the
-//! elements that a reader sees. An `Extent` is a length both in elements (`len`) and in UTF-16 units (`utf16`), and
-//! `sums` has the extent before each block.
+//! A grave has no text, and is kept only for a while. Indexes and lengths count only the elements that a reader sees.
+//! An `Extent` is a length both in elements (`len`) and in UTF-16 units (`utf16`), and `sums` has the extent before
+//! each block.
 //!
 //! Two caches make edits near the last one cheap: the `Finger` for searches by name, and `Recent` for those by index.
 //!
-//! The text of a large leaf is *shared* between the copies of that leaf, until one of them is edited.
+//! The copies of a large leaf share its text, until one of them is edited.
 
 mod leaf;
 mod lines;

@@ -1,8 +1,7 @@
 //! Copies a run of text from one sequence to another.
 //!
-//! The text of a sequence lies in the *leaves* of a rope. A large leaf keeps its text behind a reference count, so a
-//! copy can share it. Then the parts of a sync stay in memory where they were decoded. A *span* is a run of consecutive
-//! elements in one branch.
+//! A large leaf of the rope keeps its text behind a reference count, so a copy can share it. Then the parts of a sync
+//! stay in memory where they were decoded.
 
 use alloc::string::String;
 

@@ -12,9 +12,6 @@
 //! ```
 //!
 //! The first id of a column has no dot before it. The origin of an edge is the dot of its last digit.
-//!
-//! An *edge* gives a node a parent and a position among its siblings, which is a list of *digits*. The first edge of a
-//! node is its *birth*, which has the rank 0, and each move is an edge of a higher rank.
 
 use alloc::vec::Vec;
 

@@ -1,11 +1,7 @@
 //! The cursor of a tree: everything but what is inside the nodes.
 //!
-//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
-//! has the rank 0, and each move is an edge of a higher rank. The greatest edge that has a parent and makes no cycle is
-//! *in force*; see `shape.rs`. *Remains* are entries that no reader sees, and that the next writer removes.
-//!
-//! A *position* is a list of digits that sorts between those of the neighbours, and has a limited length. To *retire* a
-//! dot is to remove its entry.
+//! Of the edges of a node, the greatest that has a parent and makes no cycle is in force; see `shape.rs`. Entries that
+//! no reader sees are removed by the next writer.
 
 use core::ops::Range;
 

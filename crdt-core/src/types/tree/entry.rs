@@ -37,7 +37,10 @@ impl<E> TreeEntry<E> {
     }
 }
 
-/// A birth or a move. A node exists while it has a birth. Undos can give it several.
+/// What gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which has the
+/// rank 0, and each move is an edge of a higher rank.
+///
+/// A node exists while it has a birth. Undos can give it several.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Edge {
     /// Never the strays.

@@ -1,10 +1,6 @@
 //! Adds new nodes from [rows](crate::state::rows). Siblings follow each other as single creations would put them.
 //!
-//! The *birth* of a node is the edge that gives it its first parent and position. In rows, a *label* before each node
-//! names its parent, and null stands for the parent of the node before.
-//!
-//! *Rows* are the encoded data of many new nodes, from which a tree is built in one pass. A *fill* is such rows with
-//! the dots and times that they take.
+//! In rows, a label before each node names its parent, and null stands for the parent of the node before.
 
 use alloc::vec::Vec;
 

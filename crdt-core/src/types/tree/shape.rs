@@ -6,9 +6,8 @@
 //!
 //! Cycles share no nodes, so the order in which they are broken does not matter.
 //!
-//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
-//! has the rank 0, and each move is an edge of a higher rank. A node is *seated* by choosing its edge and listing it
-//! among the children of that parent. It is *loose* while that remains to be done.
+//! A node is *seated* by choosing its edge and listing it among the children of that parent. It is *loose* while that
+//! remains to be done.
 
 use core::panic::AssertUnwindSafe;
 use core::sync::atomic::AtomicUsize;

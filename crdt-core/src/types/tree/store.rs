@@ -1,8 +1,4 @@
 //! Adds and removes entries of nodes.
-//!
-//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
-//! has the rank 0, and each move is an edge of a higher rank. A node exists while it has a birth, or the copy of one
-//! that an undo has written.
 
 use alloc::vec::Vec;
 

@@ -1,8 +1,7 @@
 //! Decides which moves of a tree have lost. `store.rs` hides the entries of nodes that are gone.
 //!
-//! An *edge* gives a node a parent and a position: it is the node's *birth* or a move. A move has a higher *rank* than
-//! the edges that its writer saw of the node and of the new ancestors. One edge of each node is *in force*; see
-//! `shape.rs`.
+//! A move has a higher rank than the edges that its writer saw of the node and of the new ancestors. One edge of each
+//! node is in force; see `shape.rs`.
 //!
 //! A move keeps up to two earlier ones of its node. So a move that is not in force need not have lost, and only the
 //! ranks tell.

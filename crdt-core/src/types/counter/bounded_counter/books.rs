@@ -4,6 +4,7 @@ use super::Part;
 use crate::ReplicaId;
 use crate::collections::ordered::Ordered;
 
+/// A cache of what all rows add up to.
 #[derive(Clone, Default)]
 pub(crate) struct Books {
     /// What was minted and not spent.

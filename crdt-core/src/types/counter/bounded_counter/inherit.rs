@@ -1,8 +1,7 @@
 //! Lets a replica use the rights of its former ids.
 //!
 //! The *account* of an id is its balance of rights, which is negative for a debt. A replica writes only its own row, so
-//! it takes the rights of another id by *reclaiming* them, and pays a debt by *granting* rights to that id. A *patch*
-//! is a row with the amounts that an edit raises. A *lineage* is the set of ids that end with the same 8 bytes.
+//! it takes the rights of another id by reclaiming them, and pays a debt by granting rights to that id.
 
 use alloc::vec::Vec;
 

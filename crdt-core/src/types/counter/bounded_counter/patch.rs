@@ -1,7 +1,6 @@
 //! Decides which row an edit of a bounded counter writes, and which rows that replaces.
 //!
-//! A *row* holds running totals of one replica, its *parts*: what it has minted and spent, and its *transfers*, which
-//! are what it has granted to or reclaimed from each other replica.
+//! The *transfers* of a replica are what it has granted to or reclaimed from each other replica.
 //!
 //! A replica with few transfers has one row, and writes all of it each time. One with many writes a *patch*: what it has minted
 //! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.

@@ -3,8 +3,8 @@
 //! Its entries and bytes are those of an `OrMap<u64, V>` from deadlines to parts of the value. In memory the parts are one `V`,
 //! so that reads and edits need not merge them. Touches lie apart from the value; see `touch.rs`.
 //!
-//! A *touch* is an entry that only extends the deadline. The *inner key* of an entry is its key in that `OrMap`: a
-//! deadline, or the marked deadline of a touch.
+//! The *inner key* of an entry is its key in that `OrMap`: a deadline, or the marked deadline of a touch; see
+//! `touch.rs`.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;

@@ -3,8 +3,7 @@
 //! A touch is stored under the negated deadline. A release without touches skips such a key as one that does not fit `u64`, so
 //! it never takes the entry for data. A map can't hold a key without a value, so a touch has a copy of one entry, which nobody reads.
 //!
-//! An expiring map keeps each entry of a value under an *inner key*, which is its deadline in milliseconds. In memory
-//! inner keys are unsigned, so that of a touch is its deadline with the bits of `MARK`.
+//! In memory inner keys are unsigned, so that of a touch is its deadline in milliseconds with the bits of `MARK`.
 
 use crate::Timestamp;
 use crate::state::store::DotStore;

@@ -4,9 +4,8 @@
 //! caller's data. `present` links each token of the base to a stored one, and `kept` each token of the data to one of
 //! the base.
 //!
-//! The attribute `path` of a block lists its *wrappers*, such as lists and quotes, from the outside. Each says whether
-//! the block begins it, or continues it (`more`). The first block in a wrapper stores the wrapper's attributes, under
-//! keys that begin with its type and `^`.
+//! The first block in a wrapper stores the wrapper's attributes, under keys that begin with its type and `^`.
+//! `formats/outline.rs` describes the path of wrappers.
 
 use alloc::collections::BTreeMap;
 use alloc::format;

@@ -1,9 +1,7 @@
 //! Adapts parsed Markdown to the editor BlockNote, in which items and quotes are types of blocks, and each block has a
 //! container in a group.
 //!
-//! The attribute `path` of a block lists its *wrappers*, from the outside. Each has a type, and says whether the block
-//! begins it (`new`, `first`) or continues it (`more`). An attribute of a wrapper has a key such as
-//! `taskItem^0.checked`.
+//! An attribute of a wrapper has a key such as `taskItem^0.checked`. `outline.rs` describes the path of wrappers.
 
 use alloc::vec::Vec;
 

@@ -1,7 +1,6 @@
 //! Writes Markdown that reads back as the same characters.
 //!
-//! An `Inline` is a run of text with its marks, or an *embed*, such as an image. A mark is written with its *sign* in
-//! Markdown, such as `**`, or with its *tag* in HTML, such as `<strong>`.
+//! A mark is written with its sign in Markdown, such as `**`, or with its tag in HTML, such as `<strong>`.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};

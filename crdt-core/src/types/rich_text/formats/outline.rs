@@ -1,8 +1,8 @@
 //! Turns flat blocks into a tree of lists and quotes, with only what Markdown and HTML can say.
 //!
-//! The attribute `path` of a block lists its *wrappers*, from the outside. Each has a type, and says how the block
-//! enters it: `new` always opens a wrapper, `first` joins an open list or quote of its type, and `more` continues the
-//! open one. An `Inline` is a run of text, or an *embed* such as an image or a table.
+//! The attribute `path` of a block lists its wrappers, from the outside. Each has a type, and says how the block enters
+//! it: `new` always opens a wrapper, `first` joins an open list or quote of its type, and `more` continues the open
+//! one.
 
 use alloc::format;
 use alloc::string::String;

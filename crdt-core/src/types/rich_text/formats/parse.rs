@@ -1,11 +1,10 @@
 //! Reads Markdown as the blocks that an editor would store.
 //!
-//! Markdown nests, while stored blocks are flat: each has a path of *wrappers*, which are the lists, items and quotes
-//! around it. The `Reader` consumes the events of the Markdown parser, and keeps the open wrappers and marks.
+//! Markdown nests, while stored blocks are flat: each has a path of wrappers, as `outline.rs` describes. The `Reader`
+//! consumes the events of the Markdown parser, and keeps the open wrappers and marks.
 //!
-//! Each wrapper in a path says `how` the block enters it: `new` always opens one, `first` joins an open one of its
-//! type, and `more` continues it. An *embed* is an image, a table or another object within a line, and its *label* is
-//! the text that stands for it. `weight` estimates the bytes of repeated paths and marks, to limit them.
+//! The *label* of an embed is the text that stands for it. `weight` estimates the bytes of repeated paths and marks, to
+//! limit them.
 //!
 //! The code uses TipTap's names of types and marks, and `names.get` translates one to that of the editor. Each of the
 //! `MARKS` is `[name, HTML tag, Markdown sign]`.

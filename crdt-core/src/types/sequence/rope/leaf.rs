@@ -1,5 +1,4 @@
-//! A leaf of the rope: a few *spans*, which are runs of consecutive elements, with the text of those that a reader
-//! sees.
+//! A leaf of the rope: a few spans, with the text of those that a reader sees.
 //!
 //! An ordinary leaf is small, so that an edit can search and shift its content one by one. A *large* leaf holds part of
 //! one long loaded run, and shares its text with its copies until it is edited.
