@@ -41,7 +41,7 @@ impl Open {
     /// on its disk, so a push from it does not prove that it has them.
     pub const LEASES: u64 = 1;
 
-    /// The feature bit of a replica that answers [questions](crate::wire::Ask).
+    /// The feature bit of a replica that answers [questions](crate::wire::Ask). A peer without it is refused.
     pub const ASKS: u64 = 2;
 
     /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.
@@ -62,6 +62,10 @@ impl Open {
 
     /// The feature bit of a server that chooses neighbours among its peers, and aggregates what is stable with them.
     pub const GROUPS: u64 = 128;
+
+    pub(crate) fn answers_questions(&self) -> bool {
+        self.features & Self::ASKS != 0
+    }
 
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {

@@ -166,7 +166,9 @@ impl Cluster {
         }
         self.reachability.problem().map_or(Ok(()), Err)?;
         if self.peers.progress.awaits_seat() {
-            return Err("the relay has not taken over the voter's id: it reaches no peer, or one has that id or an earlier release".to_owned());
+            return Err(
+                "the relay has not taken over the voter's id: it reaches no peer, or one has that id".to_owned()
+            );
         }
         self.documents.repository.run(|repository| Ok(repository.probe())).await.map_err(|error| error.to_string())?
     }

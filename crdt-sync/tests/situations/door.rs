@@ -89,6 +89,20 @@ fn one_that_says_nothing_of_its_types_fits_and_one_of_another_type_does_not() {
     }
 }
 
+#[test]
+fn one_that_answers_no_questions_is_refused_once() {
+    for kind in [LinkKind::Stream, LinkKind::Datagram] {
+        let mut visit = Visit::new(&config(), kind);
+        visit.say(&Message::Open(Open { features: 0, ..Visit::open(&config()) }));
+        assert_matches!(visit.refusals()[..], [(0, RefuseReason::Version, _)]);
+
+        let events = visit.events();
+        let refused = Event::Incompatible { peer: LINK, reason: RefuseReason::Version };
+        assert!(events.contains(&refused) && is_closed(&events), "{events:?}");
+        assert!(!events.iter().any(|event| matches!(event, Event::PeerOpened { .. })), "{events:?}");
+    }
+}
+
 /// It was told that its frame was malformed, in no words, and nothing more was read of it.
 #[test]
 fn one_of_another_version_hears_which_ones_are_spoken_here() {

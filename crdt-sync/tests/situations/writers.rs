@@ -160,8 +160,10 @@ fn unfinished_parts_share_a_budget_and_a_reader_gets_little_of_it() {
         if n == 0 {
             server.limit_to_reading(link, now);
         }
-        let open =
-            Open { features: Open::LONG_FRAMES, ..Open::new(ReplicaId::from_u128(70 + u128::from(n)), 1, &config) };
+        let open = Open {
+            features: Open::ASKS | Open::LONG_FRAMES,
+            ..Open::new(ReplicaId::from_u128(70 + u128::from(n)), 1, &config)
+        };
         let open = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits).write(&Message::<Shop>::Open(open));
         server.handle_message(link, &open, now).unwrap();
         (0..15).take_while(|_| server.handle_message(link, &part, now).is_ok()).count()

@@ -171,27 +171,24 @@ impl Cluster {
             let ended = self.read_catalog(&address).await;
             debug!(address, ?ended, "the catalog of a peer has ended");
 
-            // An earlier release has no catalog, and closes with a protocol error. The codes from 4000 on are refusals.
-            let (contact, pause) = match ended {
-                Ok(Some(CloseCode::Protocol)) => (Contact::Earlier, REFUSED_PAUSE),
-                Ok(Some(CloseCode::Library(_))) => (Contact::Down, REFUSED_PAUSE),
-                _ => (Contact::Down, ASK_EVERY),
-            };
+            // The codes from 4000 on are refusals.
+            let pause = if matches!(ended, Ok(Some(CloseCode::Library(_)))) { REFUSED_PAUSE } else { ASK_EVERY };
 
             // The peer may have turned out to be this relay itself, and is then no longer in the list.
             self.sync_peer_list();
-            self.note_contact(&address, contact);
+            self.note_down(&address);
             // Two relays that keep failing must not wake each other without a pause.
             sleep(ASK_EVERY / 20).await;
             let _ = timeout(pause, peer_connected).await;
         }
     }
 
-    fn note_contact(&self, address: &str, contact: Contact) {
-        self.peers
-            .progress
-            .state
-            .update(|state| state.peers.get_mut(address).into_iter().for_each(|peer| peer.contact = contact));
+    fn note_down(&self, address: &str) {
+        self.peers.progress.state.update(|state| {
+            if let Some(peer) = state.peers.get_mut(address) {
+                peer.contact = Contact::Down;
+            }
+        });
     }
 
     /// Awaits a peer's `answer` without a limit, but marks the peer as down once that has taken [`SILENCE`].
@@ -200,7 +197,7 @@ impl Cluster {
         if let Ok(answer) = timeout(SILENCE, &mut answer).await {
             return answer;
         }
-        self.note_contact(address, Contact::Down);
+        self.note_down(address);
         answer.await
     }
 
@@ -265,7 +262,6 @@ impl Cluster {
                     peer.contact = if is_listed { Contact::Listed } else { Contact::Listing };
                     peer.status = status;
                     peer.listed_as = id;
-                    peer.is_current = true;
                 }
 
                 let has_met = |voter: &u128| {

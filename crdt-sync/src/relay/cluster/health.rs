@@ -18,7 +18,7 @@ pub struct ClusterHealth {
     pub is_complete: bool,
     /// The number of documents of which it is known to lack something.
     pub documents_missing: usize,
-    /// The addresses of the peers that are out of reach, run an earlier release, or are still being compared.
+    /// The addresses of the peers that are out of reach, or are still being compared.
     pub peers_unknown: Vec<String>,
     /// `None` without voters. Of several lists, this is the one with the fewest voters to spare.
     pub quorum: Option<Quorum>,

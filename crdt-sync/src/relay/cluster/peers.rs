@@ -94,8 +94,6 @@ impl Peers {
             let mut seats_changed = self.progress.seats_told.subscribe();
             Service::spawn(async move {
                 while peers.addresses().contains(&peer.address) {
-                    // Once a voter was replaced, this waits until the peer has shown that its release knows of seats.
-                    peers.progress.may_dial(&peer.address).await;
                     let (route, greeting) = peers.route_to(&peer, document, why);
 
                     // The link reconnects by itself, and ends when this round of the loop drops it.

@@ -60,8 +60,6 @@ pub(super) struct State {
 pub(super) struct Peer {
     pub(super) contact: Contact,
     pub(super) status: Status,
-    /// It has sent a page in this run, so it knows of seats.
-    pub(super) is_current: bool,
     /// The id under which it has listed all its documents.
     pub(super) listed_as: Option<u128>,
 }
@@ -71,8 +69,6 @@ pub(super) enum Contact {
     #[default]
     Untried,
     Down,
-    /// It runs a release without a catalog.
-    Earlier,
     Listing,
     Listed,
 }
@@ -130,7 +126,7 @@ impl State {
         if self.tasks.get(&document).is_some_and(|task| !task.lacks.is_empty() || task.needs_deletion) {
             return true;
         }
-        let heard = self.count(&[Contact::Listed, Contact::Earlier]);
+        let heard = self.count(&[Contact::Listed]);
         let all = self.peers.len();
         if !self.copies || heard == all || self.is(|store| store.was_complete) {
             return false;
@@ -175,9 +171,7 @@ impl Progress {
     /// Waits until an open document has edits, or is known to be new. Returns false if that takes too long.
     pub(crate) async fn may_serve(&self, document: ScopeId, is_empty: impl Fn() -> bool) -> bool {
         let start = Instant::now();
-        let is_unsure = |state: &State| {
-            state.copies && start.elapsed() < GRACE && state.count(&[Contact::Listing, Contact::Earlier]) > 0
-        };
+        let is_unsure = |state: &State| state.copies && start.elapsed() < GRACE && state.count(&[Contact::Listing]) > 0;
         while is_empty() && (self.may_lack(document) || self.state.read(is_unsure)) {
             if start.elapsed() >= MISSING_AWAITED {
                 return false;

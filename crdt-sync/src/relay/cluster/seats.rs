@@ -18,9 +18,9 @@ pub(crate) const SEATS: &str = "crdt-relay-seats";
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Seats {
-    /// The peer has sent no header. It may be any voter.
+    /// The peer has sent no header, as it opened a document before it began to serve. It may be any voter.
     #[serde(skip)]
-    is_earlier: bool,
+    is_anonymous: bool,
     id: Option<u128>,
     seated: u64,
     seats: BTreeMap<u128, u64>,
@@ -28,8 +28,8 @@ pub(crate) struct Seats {
 
 impl Seats {
     pub(crate) fn read(header: Option<&[u8]>) -> Self {
-        let earlier = || Self { is_earlier: true, id: None, seated: 0, seats: BTreeMap::new() };
-        header.and_then(|header| serde_json::from_slice(header).ok()).unwrap_or_else(earlier)
+        let anonymous = || Self { is_anonymous: true, id: None, seated: 0, seats: BTreeMap::new() };
+        header.and_then(|header| serde_json::from_slice(header).ok()).unwrap_or_else(anonymous)
     }
 }
 
@@ -39,9 +39,9 @@ impl State {
         self.is(|store| !store.seats.is_empty())
     }
 
-    /// Returns true if a later store has taken this peer's seat, or may have, as the peer's release names no id.
+    /// Returns true if a later store has taken this peer's seat, or may have, as the peer does not say who it is.
     fn has_replaced(&self, peer: &Seats) -> bool {
-        self.seat_of(peer.id) > peer.seated || peer.is_earlier && self.has_seats()
+        self.seat_of(peer.id) > peer.seated || peer.is_anonymous && self.has_seats()
     }
 
     /// Returns the time of the latest known takeover of a voter's id, or 0.
@@ -76,7 +76,7 @@ impl State {
     fn seats(&self) -> Option<String> {
         let store = self.membership.as_ref()?;
         serde_json::to_string(&Seats {
-            is_earlier: false,
+            is_anonymous: false,
             id: self.me,
             seated: store.seated,
             seats: store.seats.clone(),
@@ -88,12 +88,6 @@ impl State {
 impl Progress {
     pub(crate) fn awaits_seat(&self) -> bool {
         self.state.read(|state| state.membership.is_some() && !state.is_seated())
-    }
-
-    /// Once a voter was replaced, waits until this peer has shown that it runs no earlier release.
-    pub(crate) async fn may_dial(&self, address: &str) {
-        let is_current = |state: &State| state.peers.get(address).is_some_and(|peer| peer.is_current);
-        self.state.when(|state| (!state.has_seats() || is_current(state)).then_some(())).await;
     }
 
     /// What this relay says in the header. It changes only when a voter is replaced.

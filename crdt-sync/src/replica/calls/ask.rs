@@ -20,7 +20,7 @@ use crdt_core::clocks::{Dot, DotSet};
 use super::age::{Age, is_bounded};
 use super::answer::WITHIN_MS_MAX;
 use super::{Action, Aim, Calls, Context, Waiting};
-use crate::primitives::{Ack, Call, LinkKind, Now, Open, PeerId};
+use crate::primitives::{Ack, Call, LinkKind, Now, PeerId};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
 use crate::wire::{Answer, Ask, Verdict};
@@ -52,11 +52,10 @@ impl Calls {
             return;
         }
 
-        // Choose the links. Voters without one are reached through a home. A peer whose release knows no questions
-        // (`ASKS`) is left out. A question that is not for voters goes to each `member`: a peer that stores the data.
+        // Choose the links. Voters without one are reached through a home. A question that is not for voters goes to each
+        // `member`: a peer that stores the data.
         let unlinked_voters = voters.map_or_default(|voters| cx.view.far_voters(voters));
         let is_addressee = |peer: &Peer| match (&peer.open, passed, voters) {
-            (Some(open), ..) if open.features & Open::ASKS == 0 => false,
             (Some(open), Some(passed), _) => passed.to.contains(&open.replica) && peer.rank == Rank::Server,
             (Some(open), _, Some(voters)) => {
                 voters.contains(open.replica) || peer.is_home && !unlinked_voters.is_empty()

@@ -172,10 +172,9 @@ fn is_source(peer: &Peer) -> bool {
     peer.is_open() && peer.member().is_some() && !peer.only_reads()
 }
 
-/// Returns whether a probe works on this link: it keeps frames in order, and the peer's release knows questions.
+/// Returns whether a probe works on this link: it keeps frames in order, and the peer has introduced itself.
 fn answers_probes(peer: &Peer) -> bool {
-    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::primitives::Open::ASKS != 0);
-    peer.kind == LinkKind::Stream && knows_asks
+    peer.kind == LinkKind::Stream && peer.open.is_some()
 }
 
 /// Returns whether the roster has no other active replica.

@@ -292,6 +292,11 @@ impl<S: Model> Replica<S> {
             return Some(reason);
         }
 
+        // Calls would wait in vain for such a peer. Parcels need no answers, so this is no part of `incompatibility`.
+        if !open.answers_questions() {
+            return Some(RefuseReason::Version);
+        }
+
         // A client may not use a reserved id, such as a voter's. The reason is not `IdInUse`: a true voter that has
         // connected with a client's token would then give up its id, and its vote with it.
         if !open.names().all(|id| self.view().may_go_by(from, id)) {

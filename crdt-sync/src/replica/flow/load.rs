@@ -4,7 +4,7 @@
 //! at once would download the state many times. So while it is *loading*, only one link has the *turn*. Repairs on
 //! other links wait, also those that peers open. `group/loading.rs` holds the queue.
 //!
-//! The *members* are the servers of the group. In a *bounded* group, each sends edits only to a few neighbours.
+//! The *members* are the servers of the group.
 
 use crate::model::Model;
 use crate::primitives::{Now, PeerId};
@@ -15,14 +15,8 @@ use crate::wire::{Message, Tier};
 
 impl<S: Model> Replica<S> {
     /// Returns whether repairs on this link take turns: this replica is still loading, and the link leads to a member.
-    /// In a bounded group that includes servers of earlier releases, which do not offer to form one.
     fn takes_turns(&self, link: PeerId) -> bool {
-        // `may_form_group` checks only this side's conditions, and `member` is the peer's id if it stores the data.
-        // `has_link` also needs the peer's offer.
-        let could_be_member = |peer: &Peer| peer.may_form_group() && peer.member().is_some();
-        !self.group.loading.is_over()
-            && (self.group.has_link(link)
-                || self.group.is_bounded() && self.links.get(link).is_some_and(could_be_member))
+        !self.group.loading.is_over() && self.group.has_link(link)
     }
 
     /// Tries to take the turn for a new repair on this link. Returns true if another link has it.

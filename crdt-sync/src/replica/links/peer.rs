@@ -286,8 +286,7 @@ impl Peer {
 
     /// Returns whether it can have something to say about slots and rights.
     pub(crate) fn takes_part(&self) -> bool {
-        let knows = |open: &Open| open.features & Open::ASKS != 0;
-        self.open.as_ref().is_some_and(knows) && !self.only_reads() && !self.takes_nothing
+        self.open.is_some() && !self.only_reads() && !self.takes_nothing
     }
 
     /// Returns the ids under which it has introduced itself.
