@@ -141,13 +141,6 @@ impl Calls {
         Self { next, due: config.keep_fresh.map(|_| now), ..Self::default() }
     }
 
-    /// Resets the measurement of lag for a replica that was just opened. `has_data` says whether its store had edits,
-    /// and had met other replicas. A replica without such data waits longer before it counts as caught up.
-    #[cfg(feature = "drive")]
-    pub(super) fn note_opened(&mut self, has_data: bool) {
-        self.lag = lag::Lag::new(has_data);
-    }
-
     /// Returns a new number that no other call and no proposal has.
     pub(super) fn next_call(&mut self) -> Call {
         self.next += 1;

@@ -1,5 +1,8 @@
 //! Health: whether a replica can do its work, at one look.
 
+#[cfg(feature = "drive")]
+mod node;
+
 use core::time::Duration;
 
 use crdt_core::ReplicaId;
@@ -98,13 +101,6 @@ impl Health {
         self.edits.is_ok() && !self.is_contradicted && has_majority
     }
 
-    /// Whether the replica is [well](Self::is_well) and has [caught up](Self::has_caught_up), so that it can take requests.
-    #[cfg(feature = "drive")]
-    #[must_use]
-    pub fn is_ready(&self) -> bool {
-        self.is_well() && self.has_caught_up
-    }
-
     /// Whether a voter can't be reached. The replica may still be well, but it survives fewer further failures.
     #[must_use]
     pub fn is_degraded(&self) -> bool {
@@ -157,21 +153,5 @@ impl<S: Model> Replica<S> {
             #[cfg(feature = "drive")]
             behind: self.calls.lag(view, now),
         }
-    }
-}
-
-#[cfg(feature = "drive")]
-impl<S: Model> Replica<S> {
-    /// Returns how many of the edits made here the slowest active replica lacks.
-    pub(crate) fn behind(&self) -> u64 {
-        let own = self.written();
-        let others = self.roster.active().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
-        others.map(|(_, known)| known.lacking(&own).len()).max().unwrap_or(0)
-    }
-
-    /// Returns how many peers have these own edits on disk. They may have been issued again since.
-    pub(crate) fn holders(&self, own: &DotSet) -> usize {
-        let own = self.rescue.with_reissued(self.journal.received(), own.clone());
-        self.roster.holders(&own).filter(|id| self.identity.is_another(*id, &self.roster)).count()
     }
 }

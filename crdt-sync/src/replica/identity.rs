@@ -8,6 +8,8 @@
 mod former;
 mod lend;
 mod past;
+#[cfg(feature = "relay")]
+mod relay;
 
 use core::time::Duration;
 use std::collections::VecDeque;

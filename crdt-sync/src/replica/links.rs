@@ -9,10 +9,12 @@
 
 mod frames;
 #[cfg(feature = "drive")]
-mod lanes;
+pub(super) mod lanes;
 pub(super) mod peer;
 mod progress;
 mod queue;
+#[cfg(feature = "relay")]
+mod relay;
 #[cfg(any(feature = "relay", feature = "sim"))]
 mod sleep;
 
@@ -244,11 +246,6 @@ impl<S: Model> Links<S> {
 
     pub(super) fn set_certificate(&mut self, link: PeerId, certificate: Vec<u8>) {
         self.change(link, |peer| peer.certificate = Some(certificate));
-    }
-
-    #[cfg(feature = "relay")]
-    pub(super) fn set_owners(&mut self, link: PeerId, owners: std::sync::Arc<dyn peer::Owners>) {
-        self.change(link, |peer| peer.owners = Some(owners));
     }
 
     /// Marks the peer on this link as a home.

@@ -9,6 +9,8 @@
 
 mod gauge;
 mod limit;
+#[cfg(feature = "relay")]
+mod memory;
 
 pub(super) use gauge::size_of;
 
@@ -22,18 +24,10 @@ use crate::model::{DeltaOps as _, Model};
 use crate::primitives::few::Few;
 use crate::primitives::{Now, OverQuota, PeerId, Steady};
 use crate::repair::Amount;
-#[cfg(feature = "relay")]
-use crate::wire::RepairId;
 
 /// After a refusal a writer rests this long, and a millisecond for each `REST_BYTES` that it has sent in vain.
 const REST: Duration = Duration::from_millis(200);
 const REST_BYTES: u64 = 8_000;
-/// An upload is large from one of so many parts of the limit on memory.
-#[cfg(feature = "relay")]
-const LARGE_UPLOAD_PART: u64 = 16;
-/// A writer loses its turn if it uploads nothing for so long.
-#[cfg(feature = "relay")]
-const TURN_IDLE_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Default)]
 pub(super) struct Quota {
@@ -41,7 +35,7 @@ pub(super) struct Quota {
     /// Only a relay has one.
     memory: Option<Limit>,
     #[cfg(feature = "relay")]
-    uploads: Few<PeerId, Upload>,
+    uploads: Few<PeerId, memory::Upload>,
     /// The writer whose large upload is under way, and until when. They take turns, as each may need the whole limit.
     turn: Option<(PeerId, Steady)>,
     holds: Few<PeerId, Hold>,
@@ -68,18 +62,6 @@ impl Excess {
     pub(super) fn of_upload(over: OverQuota) -> Self {
         Self { over, is_early: true, measure: Measure::Encoded, sent: over.bytes, fits_below: 0 }
     }
-}
-
-/// The memory of the entries that wait for the end of a writer's repair.
-#[cfg(feature = "relay")]
-struct Upload {
-    repair: RepairId,
-    /// Those that earlier repairs have left.
-    earlier: u64,
-    /// An upper bound for those that this repair has brought.
-    own: u64,
-    /// An upper bound for all of them.
-    all: u64,
 }
 
 /// Why an upload cannot go on.
@@ -113,20 +95,6 @@ impl Quota {
     /// Sets the limit on the encoded size. If that is a change, the held writers get another attempt.
     pub(super) fn set(&mut self, bytes_max: u64) {
         if self.encoded.set(bytes_max) {
-            self.retry_all();
-        }
-    }
-
-    /// Adds a limit on the memory that the data takes. `seed` keys the hash tables with which edits are measured.
-    #[cfg(feature = "relay")]
-    pub(super) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
-        self.memory.insert(Limit::new(Measure::Memory { seed })).set(bytes_max);
-    }
-
-    /// Changes the limit on memory, if there is one. If that is a change, the held writers get another attempt.
-    #[cfg(feature = "relay")]
-    pub(super) fn set_memory(&mut self, bytes_max: u64) {
-        if self.memory.as_mut().is_some_and(|limit| limit.set(bytes_max)) {
             self.retry_all();
         }
     }
@@ -180,67 +148,6 @@ impl Quota {
             return Ok(());
         }
         self.limits().try_for_each(|limit| limit.check::<S>(state, delta))
-    }
-
-    /// Checks the memory of an upload whose next `entries` are about to join those that have `arrived`. The error says
-    /// whether it is too large by itself, only together with the stage, or has to wait for another writer's turn.
-    #[cfg(feature = "relay")]
-    pub(super) fn check_upload<S: Model>(
-        &mut self,
-        state: &S::State,
-        (link, repair): (PeerId, RepairId),
-        arrived: &[&S::Delta],
-        entries: &S::Delta,
-        now: Now,
-    ) -> Result<(), Overflow> {
-        let Some(limit) = &mut self.memory else { return Ok(()) };
-        let Some(bytes_max) = limit.bytes_max() else { return Ok(()) };
-        let measure = limit.gauge.measure;
-        let measure_arrived = || arrived.iter().map(|delta| measure.of_entries::<S>(delta)).sum::<u64>();
-
-        // Forget the sums of an earlier repair on this link. `of_repair` is all that the present one has sent.
-        self.uploads.retain(|other, upload| *other != link || upload.repair == repair);
-        let added = measure.of_entries::<S>(entries);
-        let of_repair = added + self.uploads.get(&link).map_or(0, |upload| upload.own);
-
-        // Only one large upload runs at a time.
-        let has_turn = self.turn.is_some_and(|(writer, _)| writer == link);
-        if has_turn || of_repair > bytes_max / LARGE_UPLOAD_PART {
-            if !has_turn && self.turn.is_some() {
-                return Err(Overflow::Turn);
-            }
-            self.turn = Some((link, now.steady + TURN_IDLE_MAX));
-        }
-
-        // Add the entries to the running sum. Up to the limit, that cheap bound is enough.
-        let upload = self.uploads.get_or_insert_with(link, || {
-            let earlier = measure_arrived();
-            Upload { repair, earlier, own: of_repair, all: earlier }
-        });
-        upload.own = of_repair;
-        upload.all += added;
-        if upload.all <= bytes_max {
-            return Ok(());
-        }
-
-        // Frames repeat the containers of their entries, so the sum may be too high. Before it refuses anything, what
-        // has arrived is measured anew.
-        let ceiling = limit.ceiling::<S>(state);
-        if upload.all > upload_bytes_max(ceiling) {
-            upload.all = measure_arrived() + added;
-        }
-
-        // If it is still too much, find out whose entries are to blame. There are two estimates of what this repair has
-        // brought: the sum of its frames, and the total less what earlier repairs have left. If even the lower one
-        // exceeds `ceiling`, the largest size that the data may have, the upload is refused. Otherwise it may fit once
-        // the stage is dropped.
-        if upload.all <= upload_bytes_max(ceiling) {
-            Ok(())
-        } else if of_repair.min(upload.all.saturating_sub(upload.earlier)) > ceiling {
-            Err(Overflow::Upload(OverQuota { bytes: upload.all, bytes_max }))
-        } else {
-            Err(Overflow::Stage)
-        }
     }
 
     /// Returns whether a record may wait in the inbox for its causes. It is then merged without a check, so there must

@@ -498,21 +498,8 @@ impl Roster {
         self.members.iter().map(|(replica, member)| (*replica, &member.known))
     }
 
-    /// Returns the peers that have these dots on disk.
-    #[cfg(feature = "drive")]
-    pub(crate) fn holders(&self, dots: &DotSet) -> impl Iterator<Item = ReplicaId> {
-        let holds = |member: &Member| !member.is_hearsay && member.known.has(dots);
-        self.members.iter().filter(move |(_, member)| holds(member)).map(|(replica, _)| *replica)
-    }
-
     pub(crate) fn standing(&self, replica: ReplicaId) -> Option<Standing> {
         self.members.get(&replica).map(|member| member.standing)
-    }
-
-    /// Returns when a member last gave a sign of life.
-    #[cfg(feature = "drive")]
-    pub(crate) fn heard_at(&self, replica: ReplicaId) -> Option<Steady> {
-        self.members.get(&replica).map(|member| member.heard)
     }
 
     /// Moves a member from its temporary id to the former one that it has taken back. It has what it had, and counts as

@@ -9,14 +9,16 @@
 //! it may do so: on the scopes that it has claimed, also on free ones, or on all.
 
 mod alone;
+#[cfg(feature = "relay")]
+mod relay;
+#[cfg(feature = "drive")]
+mod sequencer;
 
 pub(crate) use alone::{Alone, Mandate};
 
 use crdt_core::clocks::DotSet;
 use crdt_core::{Document, ReplicaId};
 
-#[cfg(feature = "drive")]
-use crate::primitives::SequencerError;
 use crate::primitives::few::Few;
 use crate::primitives::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
 use crate::strong::{Claim, Electorate};
@@ -42,7 +44,7 @@ pub(super) struct Voting {
     reserved: Few<ReplicaId, ()>,
     /// If a sequencer decides the slots: how the last exchange with it went.
     #[cfg(feature = "drive")]
-    sequencer: Option<Result<(), SequencerError>>,
+    sequencer: Option<Result<(), crate::primitives::SequencerError>>,
 }
 
 /// Where the voters come from.
@@ -150,16 +152,6 @@ impl Voting {
             feature = "drive" => self.sequencer().is_some(),
             _ => false,
         }
-    }
-
-    #[cfg(feature = "drive")]
-    pub(super) fn sequencer(&self) -> Option<&Result<(), SequencerError>> {
-        self.sequencer.as_ref()
-    }
-
-    #[cfg(feature = "drive")]
-    pub(super) fn note_sequencer(&mut self, went: Result<(), SequencerError>) {
-        self.sequencer = Some(went);
     }
 }
 
@@ -270,17 +262,6 @@ impl Voting {
         self.relay.as_ref().filter(|_| DECIDES)
     }
 
-    /// Makes this the replica of a relay, which announces its voters to clients. `alone` lets its store be the only
-    /// voter, unless voters are configured. `former` lists the stores that this one was restored from.
-    #[cfg(feature = "relay")]
-    pub(super) fn serve(&mut self, alone: Option<Alone>, former: &[ReplicaId]) {
-        let relay = self.relay.get_or_insert_default();
-        relay.alone = alone.filter(|_| self.source != Source::Configured);
-        relay.former = former.iter().map(|store| (*store, ())).collect();
-        // Another claim may hold now, so it is read again.
-        self.claim_field_len = usize::MAX;
-    }
-
     pub(super) fn serves(&self) -> bool {
         self.relay().is_some()
     }
@@ -310,11 +291,6 @@ impl Voting {
     /// Returns the links of the clients that have asked this relay for its voters, and are told of changes.
     pub(super) fn followers(&self) -> Vec<PeerId> {
         self.relay().map_or_default(|relay| relay.followers.iter().map(|(link, ())| *link).collect())
-    }
-
-    #[cfg(feature = "relay")]
-    pub(super) fn fence_answers(&mut self) {
-        self.relay.get_or_insert_default().is_fenced = true;
     }
 
     pub(super) fn is_fenced(&self) -> bool {

@@ -98,7 +98,7 @@ struct Probe {
 }
 
 impl Lag {
-    pub(super) fn new(had_data: bool) -> Self {
+    fn new(had_data: bool) -> Self {
         Self { had_data, ..Self::default() }
     }
 
@@ -183,6 +183,12 @@ fn is_alone(view: &View<'_>) -> bool {
 }
 
 impl Calls {
+    /// Resets the measurement of lag for a replica that was just opened. `has_data` says whether its store had edits,
+    /// and had met other replicas. A replica without such data waits longer before it counts as caught up.
+    pub(crate) fn note_opened(&mut self, has_data: bool) {
+        self.lag = Lag::new(has_data);
+    }
+
     /// Turns the measurements on, if they are not yet, and marks all links to be checked. No probe is sent before the
     /// first call of this.
     pub(crate) fn measure_lag(&mut self) {

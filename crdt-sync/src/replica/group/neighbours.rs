@@ -19,7 +19,8 @@ use crdt_core::internal::small::xxh3_64;
 
 use super::{Action, Context, Group};
 use crate::primitives::{PeerId, Steady};
-use crate::replica::links::peer::{Lane, Peer};
+use crate::replica::links::lanes::Lane;
+use crate::replica::links::peer::Peer;
 use crate::wire::group::{Body, LinkUse};
 
 const RINGS: u8 = 2;

@@ -36,9 +36,9 @@ const OTHERS_WITHIN: Duration = Duration::from_secs(3);
 #[derive(Default)]
 pub(super) struct Return {
     /// It is the id of a relay. A relay has no data of its own to lose, so it waits for voters only.
-    is_relay: bool,
+    pub(super) is_relay: bool,
     /// Another store has written under that id, so dots of it are no sign that this one was put back.
-    is_heir: bool,
+    pub(super) is_heir: bool,
     /// When the wait for the other peers ends.
     pub(super) due: Option<Steady>,
 }
@@ -128,29 +128,6 @@ impl Identity {
         true
     }
 
-    #[cfg(feature = "relay")]
-    pub(crate) fn note_heir(&mut self) {
-        self.back.is_heir = true;
-    }
-
-    /// Advances the counter of an inherited former id far beyond what is `seen` here, and returns the skipped dots. The
-    /// lost store may have used some of them, and sent them to a client. Returns `None` if the id is not inherited, or
-    /// its counters were skipped before.
-    #[cfg(feature = "relay")]
-    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::primitives::Own> {
-        const SKIPPED: u64 = 1 << 16;
-        let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
-
-        // An inherited id begins with `last` at 0. So a `last` that is above 0 and covers all seen dots was set by an
-        // earlier skip.
-        let used = seen.last(former.replica);
-        if former.last >= used.max(1) {
-            return None;
-        }
-        former.last = used + SKIPPED;
-        Some(crate::primitives::Own { replica: former.replica, first: used + 1, last: former.last })
-    }
-
     pub(crate) fn take_former(&mut self) -> Option<FormerId> {
         self.former.take()
     }
@@ -176,21 +153,5 @@ impl Identity {
         self.former
             .take_if(|former| self.back.is_relay || votes(former.replica))
             .map(|former| FormerId { met: Vec::new(), ..former })
-    }
-
-    /// Treats the id of a relay as the former one. Returns whether that is a change.
-    #[cfg(feature = "relay")]
-    pub(crate) fn stand_as(&mut self, config: &Config, id: ReplicaId, was_used: bool) -> bool {
-        let is_standing = self.former.as_ref().is_some_and(|former| former.replica == id);
-        self.back.is_relay |= is_standing || !was_used;
-        if self.writer.id() == id || is_standing || was_used {
-            return false;
-        }
-        let others = config.voters.iter().flat_map(|voters| voters.ids()).filter(|voter| **voter != id);
-        let witnesses = others.copied().collect();
-        // Any other former id is from before it was made a voter, and nobody misses it.
-        let since = self.former.take().map_or_default(|former| former.since);
-        self.former = Some(FormerId { replica: id, last: 0, witnesses, since, met: Vec::new() });
-        true
     }
 }

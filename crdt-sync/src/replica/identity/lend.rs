@@ -56,18 +56,6 @@ impl Identity {
         loan
     }
 
-    /// Returns the ids that were given back, with their last counters, for an edit that is made here in one step.
-    #[cfg(feature = "relay")]
-    pub(crate) fn spare_ids(&self, seen: &DotSet, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
-        let back = self.lent.iter().filter_map(move |(id, last)| Some((*id, (*last)?.max(seen.last(*id)))));
-        back.filter(move |(id, last)| is_within(*id, *last, received))
-    }
-
-    #[cfg(feature = "relay")]
-    pub(crate) fn note_spare(&mut self, replica: ReplicaId, last: u64) {
-        self.lent.insert(replica, Some(last));
-    }
-
     pub(super) fn note_out(&mut self, replica: ReplicaId, now: Now) {
         self.lent.insert(replica, None);
         self.lent_heard.insert(replica, now.steady);
@@ -142,7 +130,7 @@ impl Identity {
 }
 
 /// Returns whether every dot up to `last` of a replica is in a set.
-fn is_within(replica: ReplicaId, last: u64, set: &DotSet) -> bool {
+pub(super) fn is_within(replica: ReplicaId, last: u64, set: &DotSet) -> bool {
     let mut all = DotSet::new();
     if last > 0 {
         all.insert_run(replica, 1, last);

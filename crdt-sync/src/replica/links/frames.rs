@@ -54,12 +54,6 @@ impl<S: Model> Links<S> {
         if peer.reader.unfinished_bytes() > allowed { Err(peer.reader.give_up_parts(allowed)) } else { Ok(()) }
     }
 
-    /// Returns the bytes that all links buffer for long messages whose last part has not arrived.
-    #[cfg(feature = "relay")]
-    pub(crate) fn unfinished_bytes(&self) -> usize {
-        self.peers.values().map(|peer| peer.reader.unfinished_bytes()).sum()
-    }
-
     /// Sets whether the peer reads only frames without a check.
     pub(crate) fn set_outdated(&mut self, link: PeerId, is_outdated: bool) {
         self.change(link, |peer| peer.writer.is_for_outdated = is_outdated);

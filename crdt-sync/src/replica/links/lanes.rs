@@ -2,12 +2,46 @@
 //! one only those of its two ends, and a *far* one none. The near links are cached, so that an edit costs nothing for
 //! the others.
 
+use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use super::Links;
-use super::peer::Lane;
+use super::peer::{Peer, Rank};
 use crate::model::Model;
-use crate::primitives::PeerId;
+use crate::primitives::{LinkKind, Open, PeerId};
+
+/// Which new edits a link carries.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Lane {
+    /// All of them, pushed or announced.
+    Near,
+    /// Those that its two ends make.
+    Direct,
+    /// None.
+    Far,
+}
+
+impl Peer {
+    /// Returns whether new edits of this writer come by this link: it is near, or a direct link to that writer.
+    pub(crate) fn delivers_edits_of(&self, writer: ReplicaId) -> bool {
+        self.lane == Lane::Near || self.lane == Lane::Direct && self.is(writer)
+    }
+
+    /// Returns whether this side may form a group with the peer: that is a trusted server, this side is not its client,
+    /// and the link loses nothing.
+    pub(crate) fn may_form_group(&self) -> bool {
+        // Only a client opens its first repair without waiting for the peer's introduction. `offers_group` is this
+        // side's offer.
+        let is_client = self.is_home || self.is_repaired_at_once;
+        self.offers_group && self.kind == LinkKind::Stream && self.rank == Rank::Server && !is_client
+    }
+
+    /// Returns the peer's id, if the link is open and both ends have offered to form a group.
+    pub(crate) fn group_member(&self) -> Option<ReplicaId> {
+        let has_offered = self.open.as_ref().is_some_and(|open| open.features & Open::GROUPS != 0);
+        self.member().filter(|_| has_offered && self.may_form_group() && !self.closed)
+    }
+}
 
 impl<S: Model> Links<S> {
     /// Returns the near links, or `None` if all links are near.

@@ -33,18 +33,6 @@ pub(crate) enum Rank {
     Server,
 }
 
-/// Which new edits a link carries.
-#[cfg(feature = "drive")]
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Lane {
-    /// All of them, pushed or announced.
-    Near,
-    /// Those that its two ends make.
-    Direct,
-    /// None.
-    Far,
-}
-
 /// Knows which user is at one link, and to whom each replica id belongs.
 pub(crate) trait Owners: Send + Sync {
     /// Claims this id for the user. Returns false if it is another user's.
@@ -81,7 +69,7 @@ pub(crate) struct Peer {
     /// Writers whose records are announced to it and not pushed, as they reach it sooner by another link.
     pub(crate) spared: Few<ReplicaId, ()>,
     #[cfg(feature = "drive")]
-    pub(crate) lane: Lane,
+    pub(crate) lane: super::lanes::Lane,
     /// This side has offered to form a group.
     #[cfg(feature = "drive")]
     pub(crate) offers_group: bool,
@@ -172,7 +160,7 @@ impl Peer {
             announce: DotSet::new(),
             spared: Few::new(),
             #[cfg(feature = "drive")]
-            lane: Lane::Near,
+            lane: super::lanes::Lane::Near,
             #[cfg(feature = "drive")]
             offers_group: false,
             #[cfg(feature = "foca")]
@@ -217,32 +205,9 @@ impl Peer {
     #[inline]
     pub(crate) fn is_near(&self) -> bool {
         cfg_select! {
-            feature = "drive" => self.lane == Lane::Near,
+            feature = "drive" => self.lane == super::lanes::Lane::Near,
             _ => true,
         }
-    }
-
-    /// Returns whether new edits of this writer come by this link: it is near, or a direct link to that writer.
-    #[cfg(feature = "drive")]
-    pub(crate) fn delivers_edits_of(&self, writer: ReplicaId) -> bool {
-        self.lane == Lane::Near || self.lane == Lane::Direct && self.is(writer)
-    }
-
-    /// Returns whether this side may form a group with the peer: that is a trusted server, this side is not its client,
-    /// and the link loses nothing.
-    #[cfg(feature = "drive")]
-    pub(crate) fn may_form_group(&self) -> bool {
-        // Only a client opens its first repair without waiting for the peer's introduction. `offers_group` is this
-        // side's offer.
-        let is_client = self.is_home || self.is_repaired_at_once;
-        self.offers_group && self.kind == LinkKind::Stream && self.rank == Rank::Server && !is_client
-    }
-
-    /// Returns the peer's id, if the link is open and both ends have offered to form a group.
-    #[cfg(feature = "drive")]
-    pub(crate) fn group_member(&self) -> Option<ReplicaId> {
-        let has_offered = self.open.as_ref().is_some_and(|open| open.features & Open::GROUPS != 0);
-        self.member().filter(|_| has_offered && self.may_form_group() && !self.closed)
     }
 
     /// Forgets what the peer has and was sent, as another replica is at the other end now.

@@ -23,9 +23,6 @@ const TOMBSTONE_BYTES: u64 = 32;
 /// A short edit has at most so many entries, of at most this weight together.
 const SHORT_ENTRIES_MAX: usize = 64;
 const SHORT_WEIGHT_MAX: usize = 16 << 10;
-/// Entries count at most so many times their weight in memory, even if each has all its containers to itself.
-#[cfg(feature = "relay")]
-const MEMORY_PER_WEIGHT: u64 = 32;
 
 pub(crate) fn size_of(amount: Amount) -> u64 {
     amount.bytes as u64 + ENTRY_BYTES * amount.entries as u64
@@ -78,7 +75,7 @@ impl Measure {
                 Some(size_of(Amount { bytes: 2 * weight, entries }))
             }
             #[cfg(feature = "relay")]
-            Self::Memory { .. } => (delta.weigh().0 as u64).checked_mul(MEMORY_PER_WEIGHT),
+            Self::Memory { .. } => (delta.weigh().0 as u64).checked_mul(super::memory::MEMORY_PER_WEIGHT),
         }
     }
 }
@@ -146,11 +143,6 @@ pub(super) struct Gauge {
 }
 
 impl Gauge {
-    #[cfg(feature = "relay")]
-    pub(super) fn new(measure: Measure) -> Self {
-        Self { measure, ..Self::default() }
-    }
-
     pub(super) fn is_on(&self) -> bool {
         cfg!(not(crdt_small)) && self.bytes.is_some()
     }

@@ -14,9 +14,6 @@ use crate::primitives::OverQuota;
 const SPARE_BYTES_MIN: u64 = 2 << 20;
 /// What they may add to data that is larger still. It is little, as each opening grants it anew.
 const SPARE_BYTES_ABOVE: u64 = 64 << 10;
-/// A limit on memory may be exceeded only by this part, or the data could not be loaded again.
-#[cfg(feature = "relay")]
-const SPARE_MEMORY_PART: u64 = 5;
 /// While the data takes less than this part of the limit, edits count with an upper bound and are not measured.
 const AMPLE_PART: u64 = 2;
 
@@ -29,11 +26,6 @@ pub(super) struct Limit {
 }
 
 impl Limit {
-    #[cfg(feature = "relay")]
-    pub(super) fn new(measure: Measure) -> Self {
-        Self { gauge: Gauge::new(measure), ..Self::default() }
-    }
-
     /// Sets the limit, and returns whether that is a change.
     pub(super) fn set(&mut self, bytes_max: u64) -> bool {
         let is_new = self.bytes_max.replace(bytes_max) != Some(bytes_max);
@@ -93,7 +85,7 @@ impl Limit {
         let spare = match measure {
             Measure::Encoded => SPARE_BYTES_MIN.max(bytes_max / 2),
             #[cfg(feature = "relay")]
-            Measure::Memory { .. } => bytes_max / SPARE_MEMORY_PART,
+            Measure::Memory { .. } => bytes_max / super::memory::SPARE_MEMORY_PART,
         };
         let is_within_spare = bytes - bytes_max <= spare;
 

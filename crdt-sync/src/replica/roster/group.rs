@@ -13,7 +13,7 @@ use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
 use super::known::Base;
-use super::{Roster, Standing};
+use super::{Member, Roster, Standing};
 use crate::primitives::Steady;
 
 impl Roster {
@@ -39,6 +39,17 @@ impl Roster {
     /// Returns what a member is known to have, or `None` if it does not count.
     pub(crate) fn known_of(&self, replica: ReplicaId) -> Option<&super::Known> {
         self.members.get(&replica).filter(|member| member.is_counted).map(|member| &member.known)
+    }
+
+    /// Returns the peers that have these dots on disk.
+    pub(crate) fn holders(&self, dots: &DotSet) -> impl Iterator<Item = ReplicaId> {
+        let holds = |member: &Member| !member.is_hearsay && member.known.has(dots);
+        self.members.iter().filter(move |(_, member)| holds(member)).map(|(replica, _)| *replica)
+    }
+
+    /// Returns when a member last gave a sign of life.
+    pub(crate) fn heard_at(&self, replica: ReplicaId) -> Option<Steady> {
+        self.members.get(&replica).map(|member| member.heard)
     }
 
     /// Returns the members that have begun to count after this version, or all that count for `None`.

@@ -4,6 +4,9 @@
 //! A *member* is another replica of the group. A *dot* names one write, by its writer and a counter. Memory is counted
 //! in *runs* of consecutive dots.
 
+#[cfg(feature = "drive")]
+mod shared;
+
 use std::sync::{Arc, OnceLock};
 
 use crdt_core::ReplicaId;
@@ -158,35 +161,6 @@ impl Base {
     pub(super) fn cut(base: &mut Arc<Self>, dots: &DotSet) -> Option<[Arc<Self>; 2]> {
         let left = (!base.dots.is_subset(dots)).then(|| Self::of(base.dots.intersection(dots)))?;
         Some([core::mem::replace(base, left.clone()), left])
-    }
-}
-
-#[cfg(feature = "drive")]
-impl Known {
-    pub(super) fn base(&self) -> Option<&Arc<Base>> {
-        self.base.as_ref()
-    }
-
-    /// Replaces the base by one that contains it, and drops from the rest what the new one covers.
-    pub(super) fn set_base(&mut self, base: Arc<Base>) {
-        if !self.rest.is_empty() {
-            self.rest = self.rest.difference(&base.dots);
-        }
-        self.base = Some(base);
-        self.whole = OnceLock::new();
-    }
-}
-
-#[cfg(feature = "drive")]
-impl Base {
-    /// Returns a base with the dots of both. That is `one` itself if it contains the other, so that it stays shared.
-    pub(super) fn union(one: &Arc<Self>, other: &Self) -> Arc<Self> {
-        if other.dots.is_subset(&one.dots) {
-            return one.clone();
-        }
-        let mut dots = one.dots.clone();
-        dots.union_with(&other.dots);
-        Self::of(dots)
     }
 }
 
