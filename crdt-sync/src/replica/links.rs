@@ -29,11 +29,8 @@ use crate::wire::Message;
 
 pub(super) struct Links<S: Model> {
     peers: Few<PeerId, Peer>,
-    /// The near links, if there are others.
     #[cfg(feature = "drive")]
-    near: Option<Vec<PeerId>>,
-    #[cfg(feature = "drive")]
-    has_direct: bool,
+    lanes: lanes::Lanes,
     /// A link was up at some time.
     linked: bool,
     /// One of them was no hint link.
@@ -78,9 +75,7 @@ impl<S: Model> Links<S> {
         Self {
             peers: Few::new(),
             #[cfg(feature = "drive")]
-            near: None,
-            #[cfg(feature = "drive")]
-            has_direct: false,
+            lanes: lanes::Lanes::default(),
             linked: false,
             had_peer: false,
             had_home: false,
@@ -159,7 +154,7 @@ impl<S: Model> Links<S> {
 
         self.peers.insert(link, peer);
         #[cfg(feature = "drive")]
-        if self.near.is_some() {
+        if self.near().is_some() {
             self.list_near();
         }
 
@@ -181,7 +176,7 @@ impl<S: Model> Links<S> {
     pub(super) fn remove(&mut self, link: PeerId) {
         let Some(gone) = self.peers.remove(&link) else { return };
         #[cfg(feature = "drive")]
-        if self.near.is_some() {
+        if self.near().is_some() {
             self.list_near();
         }
 

@@ -62,12 +62,8 @@ struct Member {
     known: Known,
     /// Runs that it was said to have since those of `known` were counted.
     runs_added: usize,
-    /// The version of the roster at which it began to count.
     #[cfg(feature = "drive")]
-    counted_at: u64,
-    /// It was dormant until then.
-    #[cfg(feature = "drive")]
-    was_dormant: bool,
+    counted: group::Counted,
 }
 
 /// The replicas of a scope as far as heard.
@@ -108,16 +104,7 @@ pub(crate) struct Roster {
     #[cfg(not(crdt_small))]
     heard_min: Steady,
     #[cfg(feature = "drive")]
-    version: u64,
-    /// Some member may count without being active.
-    #[cfg(feature = "drive")]
-    has_joiners: bool,
-    /// A member has begun to count since the roster was stored.
-    #[cfg(feature = "drive")]
-    has_new_members: bool,
-    /// A group has told of many members at once.
-    #[cfg(feature = "drive")]
-    is_shared: bool,
+    group: group::GroupState,
 }
 
 /// Members, and runs that they are known to have, that may be looked at in a millisecond, so that this takes about a
@@ -147,9 +134,7 @@ impl Roster {
                 known: Known::of(known.clone()),
                 runs_added: 0,
                 #[cfg(feature = "drive")]
-                counted_at: 0,
-                #[cfg(feature = "drive")]
-                was_dormant: false,
+                counted: group::Counted::default(),
             })
         };
 
@@ -157,7 +142,7 @@ impl Roster {
             members: members.iter().map(|(replica, known)| (*replica, member(known))).collect(),
             stable: stable.clone(),
             #[cfg(feature = "drive")]
-            has_joiners: members.iter().any(|(_, known)| is_joining(known)),
+            group: group::GroupState::new(members.iter().any(|(_, known)| is_joining(known))),
             ..Self::default()
         };
 
@@ -204,9 +189,7 @@ impl Roster {
             known: Known::default(),
             runs_added: 0,
             #[cfg(feature = "drive")]
-            counted_at: 0,
-            #[cfg(feature = "drive")]
-            was_dormant: false,
+            counted: group::Counted::default(),
         };
 
         self.members.insert(replica, Box::new(joining));
@@ -299,12 +282,10 @@ impl Roster {
     /// that it has that, too.
     pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
         let Some(member) = self.members.get_mut(&replica) else { return };
-        #[cfg(feature = "drive")]
-        let is_new = !member.is_counted;
-        member.is_counted = true;
         member.heard = now;
-        #[cfg(feature = "drive")]
-        if is_new {
+        if !member.is_counted {
+            member.is_counted = true;
+            #[cfg(feature = "drive")]
             self.note_counted(replica);
         }
     }
@@ -312,7 +293,7 @@ impl Roster {
     /// Makes the counting members active that have all that is stable. Returns whether there were any.
     pub(crate) fn admit(&mut self) -> bool {
         #[cfg(feature = "drive")]
-        if !core::mem::take(&mut self.has_joiners) {
+        if !core::mem::take(&mut self.group.has_joiners) {
             return false;
         }
 
@@ -324,7 +305,7 @@ impl Roster {
             }
             #[cfg(feature = "drive")]
             {
-                self.has_joiners |= member.is_counted && member.standing != Standing::Active;
+                self.group.has_joiners |= member.is_counted && member.standing != Standing::Active;
             }
         }
         admitted
@@ -523,7 +504,7 @@ impl Roster {
     fn bump_version(&mut self) {
         #[cfg(feature = "drive")]
         {
-            self.version += 1;
+            self.group.version += 1;
         }
     }
 

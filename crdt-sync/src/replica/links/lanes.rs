@@ -21,6 +21,14 @@ pub(crate) enum Lane {
     Far,
 }
 
+/// A cache of the links' lanes.
+#[derive(Default)]
+pub(super) struct Lanes {
+    /// The near links, if there are others.
+    near: Option<Vec<PeerId>>,
+    has_direct: bool,
+}
+
 impl Peer {
     /// Returns whether new edits of this writer come by this link: it is near, or a direct link to that writer.
     pub(crate) fn delivers_edits_of(&self, writer: ReplicaId) -> bool {
@@ -46,12 +54,12 @@ impl Peer {
 impl<S: Model> Links<S> {
     /// Returns the near links, or `None` if all links are near.
     pub(crate) fn near(&self) -> Option<&[PeerId]> {
-        self.near.as_deref()
+        self.lanes.near.as_deref()
     }
 
     /// Returns whether any link is direct.
     pub(crate) fn has_direct(&self) -> bool {
-        self.has_direct
+        self.lanes.has_direct
     }
 
     /// Notes that this side offers to form a group on this link. Its introduction says so.
@@ -73,8 +81,8 @@ impl<S: Model> Links<S> {
     /// Rebuilds the cached list of near links, and `has_direct`.
     pub(super) fn list_near(&mut self) {
         let near: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is_near()).map(|(link, _)| *link).collect();
-        self.near = (near.len() < self.peers.len()).then_some(near);
-        self.has_direct = self.peers.values().any(|peer| peer.lane == Lane::Direct);
+        self.lanes.near = (near.len() < self.peers.len()).then_some(near);
+        self.lanes.has_direct = self.peers.values().any(|peer| peer.lane == Lane::Direct);
     }
 
     /// Takes the dots that wait to be announced on one link, before they are due. That lets an announcement go ahead of

@@ -16,11 +16,38 @@ use super::known::Base;
 use super::{Member, Roster, Standing};
 use crate::primitives::Steady;
 
+/// What the roster keeps for a group.
+#[derive(Default)]
+pub(super) struct GroupState {
+    pub(super) version: u64,
+    /// Some member may be a joiner, which counts, but is not active yet, as it may lack what was stable before.
+    pub(super) has_joiners: bool,
+    /// A member has begun to count since the roster was stored.
+    has_new_members: bool,
+    /// A group has told of many members at once.
+    is_shared: bool,
+}
+
+impl GroupState {
+    pub(super) fn new(has_joiners: bool) -> Self {
+        Self { has_joiners, ..Self::default() }
+    }
+}
+
+/// How a member last began to count.
+#[derive(Default)]
+pub(super) struct Counted {
+    /// The version of the roster at that time.
+    at: u64,
+    /// It was dormant until then.
+    was_dormant: bool,
+}
+
 impl Roster {
     /// Returns a number that grows whenever a member begins or ceases to count. A group compares it to find which
     /// members a link has not been told of.
     pub(crate) fn version(&self) -> u64 {
-        self.version
+        self.group.version
     }
 
     /// Returns whether stability waits for this replica.
@@ -54,18 +81,18 @@ impl Roster {
 
     /// Returns the members that have begun to count after this version, or all that count for `None`.
     pub(crate) fn counted_since(&self, version: Option<u64>) -> impl Iterator<Item = ReplicaId> {
-        let new = self.members.iter().filter(move |(_, member)| member.is_counted && Some(member.counted_at) > version);
+        let new = self.members.iter().filter(move |(_, member)| member.is_counted && Some(member.counted.at) > version);
         new.map(|(replica, _)| *replica)
     }
 
     /// Notes that a member has just begun to count, under a new version. So it is stored, and named to the group.
     pub(super) fn note_counted(&mut self, replica: ReplicaId) {
-        self.version += 1;
-        self.has_joiners = true;
-        self.has_new_members = true;
+        self.group.version += 1;
+        self.group.has_joiners = true;
+        self.group.has_new_members = true;
         if let Some(member) = self.members.get_mut(&replica) {
-            member.counted_at = self.version;
-            member.was_dormant = member.standing == Standing::Dormant;
+            member.counted.at = self.group.version;
+            member.counted.was_dormant = member.standing == Standing::Dormant;
         }
     }
 
@@ -74,27 +101,27 @@ impl Roster {
     pub(super) fn note_renamed(&mut self, former: ReplicaId) {
         self.note_counted(former);
         if let Some(member) = self.members.get_mut(&former) {
-            member.was_dormant = true;
+            member.counted.was_dormant = true;
         }
     }
 
     /// Returns whether a member was dormant before it last began to count.
     pub(crate) fn was_dormant(&self, replica: ReplicaId) -> bool {
-        self.members.get(&replica).is_some_and(|member| member.was_dormant)
+        self.members.get(&replica).is_some_and(|member| member.counted.was_dormant)
     }
 
     /// Returns whether a member has begun to count since the last call, and may still be a joiner. The roster then has
     /// to be stored, so that stability waits for it after a restart. One that has become active was stored for that
     /// already.
     pub(crate) fn take_has_new_members(&mut self) -> bool {
-        core::mem::take(&mut self.has_new_members) && self.has_joiners
+        core::mem::take(&mut self.group.has_new_members) && self.group.has_joiners
     }
 
     /// Returns whether all joiners have these dots. Being stable does not show that, as they may have come later.
     pub(crate) fn joiners_have(&self, dots: &DotSet) -> bool {
         let mut joiners =
             self.members.values().filter(|member| member.is_counted && member.standing != Standing::Active);
-        !self.has_joiners || joiners.all(|member| member.known.has(dots))
+        !self.group.has_joiners || joiners.all(|member| member.known.has(dots))
     }
 
     /// Notes that each of these replicas is alive, counts, and has these dots. They share one copy of them as their
@@ -103,7 +130,7 @@ impl Roster {
     /// It adds no member. A list can be older than the news that a store has changed its id.
     pub(crate) fn share(&mut self, replicas: &[ReplicaId], dots: &DotSet, now: Steady) {
         self.now = self.now.max(now);
-        self.is_shared = true;
+        self.group.is_shared = true;
         let shared = Base::of(dots.clone());
         self.bases.push(shared.clone());
 
@@ -138,7 +165,7 @@ impl Roster {
     /// nothing can become stable. In a large group that is true of nearly every member, so this shortcut ends at once.
     /// Outside such a group it is not taken, and returns false.
     pub(super) fn is_held_back(&self, mine: &DotSet) -> bool {
-        if !self.is_shared {
+        if !self.group.is_shared {
             return false;
         }
         let unstable = self.unstable.as_ref().map_or_else(|| Cow::Owned(mine.difference(&self.stable)), Cow::Borrowed);
