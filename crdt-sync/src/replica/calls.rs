@@ -158,11 +158,9 @@ impl Calls {
         for waiting in self.waiting.values().filter(|waiting| matches!(waiting.aim, Aim::Read { .. })) {
             needs.union_with(&waiting.need);
         }
-        self.ages.values().for_each(|age| {
-            age.each_awaited(|frontier| {
-                needs.union_with(frontier);
-            })
-        });
+        for frontier in self.ages.values().flat_map(Age::awaited) {
+            needs.union_with(frontier);
+        }
         needs
     }
 
@@ -347,7 +345,9 @@ impl Calls {
         // Sort, so that a call that was woken several times is checked once.
         woken.order();
         woken.dedup();
-        woken.into_iter().for_each(|call| self.try_resolve(cx, call, now));
+        for call in woken {
+            self.try_resolve(cx, call, now);
+        }
 
         // A read that began during the last round of questions to the voters may need a newer round.
         self.ask_for_latecomers(cx, now);

@@ -125,7 +125,9 @@ impl Conflicts {
                 }
                 return true;
             }
-            stream.losses.iter_mut().for_each(|(_, held)| ended.extend(held.take()));
+            for (_, held) in &mut stream.losses {
+                ended.extend(held.take());
+            }
 
             // Keep a stream without a second write a little longer: with slow frames, it goes on after its first
             // report.

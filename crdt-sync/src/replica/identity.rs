@@ -211,7 +211,7 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     // A replica that was made a voter under its temporary id keeps that id, or it would lose its vote. It drops the
     // former one.
     let is_voter = config.voters.as_ref().is_some_and(|voters| voters.contains(meta.replica));
-    let mut former = meta.former.clone().filter(|_| !is_voter);
+    let mut former = if is_voter { None } else { meta.former.clone() };
     if !unclean && !restarted {
         return (Writer::resume(meta.replica, last), former);
     }

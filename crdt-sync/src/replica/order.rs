@@ -85,7 +85,10 @@ impl<S: Model> Order<S> {
     /// Creates the part with the vote that the store holds in `row`, if any. Fails if that is damaged. Builds that
     /// never vote ignore it.
     pub(super) fn load(data: DataType<S>, row: Option<&[u8]>) -> Result<Self, OpenError> {
-        let vote = row.filter(|_| DECIDES).map(|row| Vote::decode(data, row)).transpose()?;
+        let vote = match row {
+            Some(row) if DECIDES => Some(Vote::decode(data, row)?),
+            _ => None,
+        };
         Ok(Self {
             is_contradicted: false,
             seat: Seat::new(vote.unwrap_or_default()),
@@ -129,8 +132,8 @@ impl<S: Model> Order<S> {
         let overdue = self.overdue.map(|(_, at)| at);
         let has_to_lead = DECIDES && self.has_to_lead(view, now);
         let may_lead = (has_to_lead || overdue.is_some()) && view.decides() && self.reaches_majority(view);
-        let rest = (may_lead && has_to_lead).then_some(self.rests_until);
-        let own = [self.again, overdue.filter(|_| may_lead), rest].into_iter().flatten();
+        let attempts = if may_lead { [overdue, has_to_lead.then_some(self.rests_until)] } else { [None; 2] };
+        let own = self.again.into_iter().chain(attempts.into_iter().flatten());
         self.due = own.chain(self.proposals_due(now.steady)).filter(|due| *due > now.steady).min();
     }
 }

@@ -101,7 +101,9 @@ impl Quota {
 
     /// Marks all held writers for another attempt, which begins once their rest is over.
     fn retry_all(&mut self) {
-        self.holds.values_mut().for_each(|hold| hold.has_news = true);
+        for hold in self.holds.values_mut() {
+            hold.has_news = true;
+        }
     }
 
     /// Returns the limit on the encoded size, and that on memory if there is one.
@@ -127,7 +129,9 @@ impl Quota {
 
     /// Updates the gauges for a delta that is about to be merged. Call this before the merge.
     pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
-        self.limits().for_each(|limit| limit.note_merge::<S>(state, delta, moves));
+        for limit in self.limits() {
+            limit.note_merge::<S>(state, delta, moves);
+        }
     }
 
     /// Returns whether any gauge tracks the size, so that it needs the entries of each edit.
@@ -138,7 +142,9 @@ impl Quota {
     /// Updates the gauges for a local edit, which the state has already.
     #[inline]
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
-        self.limits().filter(|limit| limit.gauge.is_on()).for_each(|limit| limit.gauge.note_own::<S>(delta));
+        for limit in self.limits().filter(|limit| limit.gauge.is_on()) {
+            limit.gauge.note_own::<S>(delta);
+        }
     }
 
     /// Checks that the data would fit all limits if this delta were merged. A delta without entries only removes, and

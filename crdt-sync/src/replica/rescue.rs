@@ -119,7 +119,7 @@ impl<S: Model> Rescue<S> {
         if view.has_rows {
             // If the store is a copy, its original may have sent the edits that the copy takes for unshown. So its
             // notes on them are ignored.
-            let meta = meta.filter(|_| !is_copied(loaded) && view.has_disk());
+            let meta = if !is_copied(loaded) && view.has_disk() { meta } else { None };
             rescue.unshown = Unshown::open(meta, identity.writer());
             rescue.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();
             if let Some(meta) = meta {
@@ -177,6 +177,8 @@ impl<S: Model> Rescue<S> {
     }
 
     pub(super) fn set_tries_left(&mut self, link: PeerId, tries: u8) {
-        self.links.get_mut(&link).into_iter().for_each(|link| link.tries_left = tries);
+        if let Some(link) = self.links.get_mut(&link) {
+            link.tries_left = tries;
+        }
     }
 }

@@ -88,7 +88,9 @@ impl<S: Model> Rights<S> {
 
     /// Drops a call for which nobody waits any more.
     pub(super) fn cancel(&mut self, call: Call) {
-        self.counters.iter_mut().for_each(|wanted| wanted.callers.retain(|caller| caller.call != call));
+        for wanted in &mut self.counters {
+            wanted.callers.retain(|caller| caller.call != call);
+        }
     }
 
     /// Drops all waiting calls, as the store has failed. Returns the events that end them.
@@ -311,10 +313,15 @@ impl<S: Model> Rights<S> {
         let me = cx.view.id();
         // After a restart, a replica may write under a temporary id. Rights that come to such an id, or to one that is
         // being given up, would be lost with it.
-        let is_id_permanent = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
-        let counter = cx.state.rights_counter(&wanted.entry).filter(|_| is_id_permanent)?;
+        if cx.view.identity.former().is_some() || cx.view.identity.is_frozen() {
+            return None;
+        }
+
+        let counter = cx.state.rights_counter(&wanted.entry)?;
         let mut linked = Few::new();
-        cx.view.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
+        for id in cx.view.peers.values().filter_map(Peer::member) {
+            linked.insert(id, ());
+        }
 
         let rank = |(id, amount): &(ReplicaId, u64)| {
             let silent = self.silent.get(id).copied();

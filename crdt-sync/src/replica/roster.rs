@@ -156,7 +156,9 @@ impl Roster {
     /// Notes that these members of a stored roster were linked with this store.
     pub(crate) fn note_met(&mut self, peers: &[ReplicaId]) {
         for peer in peers {
-            self.members.get_mut(peer).into_iter().for_each(|member| member.is_hearsay = false);
+            if let Some(member) = self.members.get_mut(peer) {
+                member.is_hearsay = false;
+            }
         }
     }
 
@@ -273,7 +275,9 @@ impl Roster {
         } else if !self.retired.contains_key(&replica) && self.heard(replica, has, now, limits) {
             // Peers name only members that count there, so this one counts here, too.
             self.caught_up(replica, now);
-            self.members.get_mut(&replica).into_iter().for_each(|member| member.is_hearsay = true);
+            if let Some(member) = self.members.get_mut(&replica) {
+                member.is_hearsay = true;
+            }
         }
     }
 

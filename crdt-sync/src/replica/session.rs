@@ -201,9 +201,11 @@ impl Session {
     /// counter above `before`.
     pub fn note_edit<S: Model>(&mut self, replica: &Replica<S>, before: u64) {
         let last = last_of(replica);
-        let written =
-            Dot::new(replica.id(), last).filter(|_| last > before && !faulty!(replica.config(), WriteNotInToken));
-        let Some(dot) = written else { return };
+        if last <= before || faulty!(replica.config(), WriteNotInToken) {
+            return;
+        }
+
+        let Some(dot) = Dot::new(replica.id(), last) else { return };
         let mut writes: DotSet = [dot].into_iter().collect();
         if !faulty!(replica.config(), TokenReplaced) {
             writes = with_missing(writes, self.token.writes(), replica.received());

@@ -98,10 +98,21 @@ impl View<'_> {
     pub(super) fn visit_near_peers(&self, mut visit: impl FnMut(PeerId, &Peer)) {
         #[cfg(feature = "drive")]
         if let Some(near) = self.near {
-            let peers = near.iter().filter_map(|link| Some((*link, self.peers.get(link)?)));
-            return peers.filter(|(_, peer)| peer.is_open()).for_each(|(link, peer)| visit(link, peer));
+            for link in near {
+                if let Some(peer) = self.peers.get(link)
+                    && peer.is_open()
+                {
+                    visit(*link, peer);
+                }
+            }
+            return;
         }
-        self.peers.iter().filter(|(_, peer)| peer.is_open()).for_each(|(link, peer)| visit(*link, peer));
+
+        for (link, peer) in self.peers.iter() {
+            if peer.is_open() {
+                visit(*link, peer);
+            }
+        }
     }
 
     /// Returns whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its

@@ -106,7 +106,11 @@ impl Voting {
     pub(super) fn follow(&mut self, fields: Option<&Document>, config: &mut Config) -> Option<bool> {
         // Each electorate comes with the counter of the commit that named it.
         let (named_at, before) = self.electorate.as_ref()?;
-        let (since, after) = Electorate::read(fields?, self.group, *named_at).filter(|_| !self.is_of_store(config))?;
+        let (since, after) = Electorate::read(fields?, self.group, *named_at)?;
+        if self.is_of_store(config) {
+            return None;
+        }
+
         let are_same = after.voters == before.voters && after.revision == before.revision.wrapping_add(1);
         config.voters = Some(after.voters.clone());
         self.electorate = Some((since, after));
@@ -251,7 +255,9 @@ impl Voting {
 
     pub(super) fn forget_link(&mut self, link: PeerId) {
         self.answers.remove(&link);
-        self.relay.iter_mut().for_each(|relay| _ = relay.followers.remove(&link));
+        if let Some(relay) = &mut self.relay {
+            relay.followers.remove(&link);
+        }
     }
 }
 
@@ -259,7 +265,7 @@ impl Voting {
 impl Voting {
     #[inline(always)]
     fn relay(&self) -> Option<&Relay> {
-        self.relay.as_ref().filter(|_| DECIDES)
+        if DECIDES { self.relay.as_ref() } else { None }
     }
 
     pub(super) fn serves(&self) -> bool {
@@ -276,7 +282,9 @@ impl Voting {
     }
 
     pub(super) fn note_decided(&mut self, last: u64) {
-        self.relay.iter_mut().for_each(|relay| relay.decided = last);
+        if let Some(relay) = &mut self.relay {
+            relay.decided = last;
+        }
     }
 
     /// Returns whether it is a new one.

@@ -35,8 +35,8 @@ pub(super) struct Age {
 }
 
 impl Age {
-    pub(super) fn each_awaited(&self, mut each: impl FnMut(&DotSet)) {
-        self.awaited.iter().flatten().for_each(|(_, frontier)| each(frontier));
+    pub(super) fn awaited(&self) -> impl Iterator<Item = &DotSet> {
+        self.awaited.iter().flatten().map(|(_, frontier)| frontier)
     }
 
     /// Notes that the voter had this frontier at the time `at`, or later.
@@ -85,7 +85,7 @@ impl Calls {
             let age = if view.is_me(*voter) {
                 Some(Duration::ZERO)
             } else {
-                let covered = self.ages.get(voter).and_then(|age| age.covered).filter(|_| !slept);
+                let covered = if slept { None } else { self.ages.get(voter).and_then(|age| age.covered) };
 
                 // Round up: add the clocks' drift, and one millisecond, as both times are whole milliseconds.
                 covered.map(|at| now.steady - at).map(|age| age + age / DRIFT + Duration::from_millis(1))
@@ -110,8 +110,10 @@ impl Calls {
 
         // The steady clock may stand still during a sleep, so the lead of the wall clock over it jumps. Keep the least
         // lead since the last sleep, so that several short sleeps add up.
-        let before = self.wall_ahead.filter(|_| !slept);
-        self.wall_ahead = Some(before.map_or(wall_ahead(now), |before| before.min(wall_ahead(now))));
+        self.wall_ahead = Some(match self.wall_ahead {
+            Some(before) if !slept => before.min(wall_ahead(now)),
+            _ => wall_ahead(now),
+        });
         if slept {
             self.ages.clear();
             self.round = None;
@@ -121,7 +123,9 @@ impl Calls {
             // Answers to questions from before the sleep prove no age. So drop the open rounds, and the start time of
             // each other call.
             self.waiting.retain(|_, waiting| !matches!(waiting.aim, Aim::Fresh { .. }));
-            self.waiting.values_mut().for_each(|waiting| waiting.asked = None);
+            for waiting in self.waiting.values_mut() {
+                waiting.asked = None;
+            }
             self.wake_at(now.steady);
         }
     }
@@ -203,8 +207,8 @@ impl Calls {
 
     /// Asks voters before anybody wants to know, if the configuration says so.
     pub(super) fn keep_fresh(&mut self, cx: &mut Context<'_>, now: Now) {
-        let Some(most) = cx.view.config.keep_fresh.filter(|_| cx.view.config.voters.is_some()) else { return };
-        if self.fresh_due.is_some_and(|due| due > now.steady) {
+        let Some(most) = cx.view.config.keep_fresh else { return };
+        if cx.view.config.voters.is_none() || self.fresh_due.is_some_and(|due| due > now.steady) {
             return;
         }
         // Twice in that time, so that one answer may be lost; and not all replicas in step.

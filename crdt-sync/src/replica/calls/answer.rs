@@ -72,7 +72,9 @@ impl Calls {
                 voted.push(*call);
             }
         }
-        voted.into_iter().for_each(|call| self.try_resolve(cx, call, now));
+        for call in voted {
+            self.try_resolve(cx, call, now);
+        }
     }
 
     /// Drops the questions whose deadline has passed, and answers them with [`Verdict::Late`].

@@ -41,8 +41,9 @@ impl Calls {
 
         // A question that is passed on for a client goes to the voters that the client has named.
         let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
-        let voters = cx.view.config.voters.as_ref().filter(|_| to_voters && passed.is_none());
-        if to_voters && passed.is_none() && voters.is_none() {
+        let needs_voters = to_voters && passed.is_none();
+        let voters = if needs_voters { cx.view.config.voters.as_ref() } else { None };
+        if needs_voters && voters.is_none() {
             // No voters are known yet. The call asks once a home has announced some.
             return;
         }
@@ -100,7 +101,9 @@ impl Calls {
         }
 
         if let Some(waiting) = self.waiting.get_mut(&call) {
-            links.iter().for_each(|link| waiting.asked_links.insert(*link, false));
+            for link in &links {
+                waiting.asked_links.insert(*link, false);
+            }
         }
 
         let behind_homes = if asks_homes { Vec::from([Ask::ALL_ACTIVE]) } else { unlinked_voters };
@@ -156,7 +159,9 @@ impl Calls {
             waiting.asked_links.retain(|asked, has_confirmed| *has_confirmed || *asked != link);
         }
         let calls: Vec<Call> = self.waiting.iter().map(|(call, _)| *call).collect();
-        calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
+        for call in calls {
+            self.ask_others(cx, call, now);
+        }
     }
 
     /// Makes the waiting calls ask again after the voters have changed. An earlier answer still counts if its voter
@@ -177,7 +182,9 @@ impl Calls {
                 && !heard.contains(&me)
             {
                 heard.push(me);
-                waiting.need.extend(open.filter(|_| level.is_linearizable()));
+                if level.is_linearizable() {
+                    waiting.need.extend(open);
+                }
             }
             if let Aim::Read { heard, .. }
             | Aim::Fresh { heard }
@@ -213,15 +220,20 @@ impl Calls {
             let linked: Vec<ReplicaId> = view.linked_replicas().collect();
 
             // This includes the voters that were heard through a home.
-            let gone = self.ages.iter_mut().filter(|(voter, _)| !linked.contains(voter));
-            gone.for_each(|(_, age)| age.give_up());
+            for (voter, age) in self.ages.iter_mut() {
+                if !linked.contains(voter) {
+                    age.give_up();
+                }
+            }
         }
         self.stop_passing(peer);
 
         // A linked replica that has not caught up blocks the calls that wait for all active ones. It may be gone now.
         self.wake_active();
         self.asked.retain(|(from, _), _| *from != peer);
-        self.waiting.values_mut().for_each(|waiting| _ = waiting.asked_links.remove(&peer));
+        for waiting in self.waiting.values_mut() {
+            waiting.asked_links.remove(&peer);
+        }
     }
 
     /// Counts a peer's answer towards its call, and wakes that call. An answer to a call that has ended is ignored.
@@ -231,8 +243,10 @@ impl Calls {
         let sender = peer.open.as_ref().map(|open| open.replica);
 
         // Only a home may answer on behalf of another replica.
-        let speaker = if answer.of.is_some() { answer.of.filter(|_| peer.is_home) } else { sender };
-        let Some(replica) = speaker else { return false };
+        if answer.of.is_some() && !peer.is_home {
+            return false;
+        }
+        let Some(replica) = answer.of.or(sender) else { return false };
         let is_voter = cx.view.config.voters.as_ref().is_some_and(|voters| voters.contains(replica));
         let counts = is_voter || faulty!(cx.view.config, NonVoterCounted);
         let call = Call(answer.call);
@@ -306,7 +320,7 @@ impl Calls {
         // Any answer of a voter also shows how old the data here is, and what that voter has on disk.
         if is_voter {
             let age = self.ages.get_or_insert_with(replica, Age::default);
-            if let Some(asked) = asked.filter(|_| has_frontier) {
+            if has_frontier && let Some(asked) = asked {
                 age.learn(asked, answer.frontier.clone());
             }
 

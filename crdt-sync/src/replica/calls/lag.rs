@@ -143,8 +143,8 @@ impl Lag {
 
         // `heard` has one time for each such member. For example, with 2 linked servers and 3 lost members, this side
         // has only 3 of 6 and is no majority.
-        let last = heard.iter().max().filter(|_| heard.len() > servers.count())?;
-        Some(now.steady - *last)
+        let last = heard.iter().max()?;
+        (heard.len() > servers.count()).then(|| now.steady - *last)
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
@@ -255,11 +255,17 @@ impl Calls {
     /// cut off from its group. Without links, it is the time since the last one ended. Returns `None` before it
     /// measures and has caught up.
     pub(crate) fn lag(&self, view: &View<'_>, now: Now) -> Option<Duration> {
-        let links = self.lag.links.as_ref().filter(|_| self.lag.has_caught_up)?;
+        if !self.lag.has_caught_up {
+            return None;
+        }
+
+        let links = self.lag.links.as_ref()?;
         let delay = |lag: &LinkLag| lag.probe.as_ref().map_or(lag.took, |probe| lag.took.max(now.steady - probe.asked));
         // A far link is probed only for a call, so its reading may be old.
-        let reading =
-            |(link, peer): (PeerId, &Peer)| links.get(&link).filter(|_| peer.is_near()).map_or(Duration::ZERO, delay);
+        let reading = |(link, peer): (PeerId, &Peer)| match links.get(&link) {
+            Some(lag) if peer.is_near() => delay(lag),
+            _ => Duration::ZERO,
+        };
         let slowest = sources(view).map(reading).max();
         let cut_off = self.lag.silence(now).max(self.lag.time_in_minority(view, now));
 

@@ -78,7 +78,10 @@ impl Calls {
         // A repeated question has the same number as an earlier one from this link.
         let under_way = self.calls_passed_on_for(from);
         let repeated = under_way.iter().find(|(_, peer_number)| *peer_number == ask.call);
-        repeated.into_iter().for_each(|(call, _)| self.cancel(*call));
+        if let Some((call, _)) = repeated {
+            self.cancel(*call);
+        }
+
         let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
 
         // Limit the calls in all, lower for clients than for servers, and those of this link. The call that was just
@@ -104,7 +107,9 @@ impl Calls {
 
     /// Cancels the questions that are passed on for a link which is down.
     pub(super) fn stop_passing(&mut self, from: PeerId) {
-        self.calls_passed_on_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
+        for (call, _) in self.calls_passed_on_for(from) {
+            self.cancel(call);
+        }
     }
 
     /// Tells the asker `Busy` if not all voters have answered. It may ask again, if it still has time. Only a question for

@@ -24,8 +24,10 @@ impl Rest {
     /// Returns when a round that is `planned` for this time has to run. While all links rest, that is the end of the
     /// rest.
     pub(super) fn due(&self, planned: Steady, view: &View<'_>, stats: &Stats) -> Steady {
-        let until = self.until.filter(|_| self.is_asleep && self.activity == activity(view, stats));
-        until.map_or(planned, |until| until.max(planned))
+        match self.until {
+            Some(until) if self.is_asleep && self.activity == activity(view, stats) => until.max(planned),
+            _ => planned,
+        }
     }
 
     /// Begins a round, and decides whether links rest. Returns false if it only ends a sleep: a repair would race the

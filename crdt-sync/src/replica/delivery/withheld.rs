@@ -44,7 +44,10 @@ impl Withheld {
 
     /// Returns true if the dots of this writer have arrived. Reports it if it has waited for long.
     pub(crate) fn look(&mut self, view: &View<'_>, events: &mut VecDeque<Event>, peer: PeerId, now: Now) -> bool {
-        let Some(mut wait) = self.waits.remove(&peer).filter(|_| view.peers.contains_key(&peer)) else { return false };
+        let Some(mut wait) = self.waits.remove(&peer) else { return false };
+        if !view.peers.contains_key(&peer) {
+            return false;
+        }
         if view.seen.contains(wait.dot) {
             return true;
         }

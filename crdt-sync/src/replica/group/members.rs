@@ -33,7 +33,9 @@ impl Group {
         // shows it what is here.
         let introduced = self.links.iter().filter(|(_, link)| link.members_sent.is_some()).map(|(id, _)| *id);
         let near: Vec<PeerId> = introduced.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
-        near.into_iter().for_each(|link| self.introduce_members(cx, link));
+        for link in near {
+            self.introduce_members(cx, link);
+        }
     }
 
     /// Lists the action that sends a peer the counting members which it has not been sent yet.

@@ -121,7 +121,9 @@ impl Group {
 
         // Send each near peer the counted members before it gets acknowledgements. Otherwise it could take an edit for
         // stable that one of those members lacks.
-        near.into_iter().for_each(|link| self.introduce_members(cx, link));
+        for link in near {
+            self.introduce_members(cx, link);
+        }
         self.change_lanes(cx);
 
         // The tree should follow the neighbours, so it may have to be elected anew.
@@ -142,9 +144,13 @@ impl Group {
             } else {
                 Reach::Not
             };
-            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut review_at, at));
+            if let Some(at) = link.usage.follow(reach, cx.now) {
+                super::plan(&mut review_at, at);
+            }
         }
-        review_at.into_iter().for_each(|at| self.plan_review(at));
+        if let Some(at) = review_at {
+            self.plan_review(at);
+        }
     }
 
     /// Returns the links that must stay near to connect the group: those of the tree, and those to members that it does

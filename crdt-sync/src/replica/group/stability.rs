@@ -136,7 +136,9 @@ impl Stability {
         }
         // If the group is no longer sparse, the result has no dots and cannot grow, so that is no stall. Otherwise the
         // timer stays set, by which `start_anew` counts the stall.
-        self.stall_due = self.stall_due.filter(|_| self.result.is_sparse());
+        if !self.result.is_sparse() {
+            self.stall_due = None;
+        }
         self.stall_due.is_some()
     }
 
@@ -257,13 +259,19 @@ impl Group {
         for (id, peer) in cx.view.peers.iter().filter(|(_, peer)| peer.is_open()) {
             // `link` is `None` for an outsider, and `member` is the id of a peer that stores the data.
             let link = self.links.get(id);
-            stability.linked_outsiders.extend(peer.member().filter(|_| link.is_none()));
+            if link.is_none() {
+                stability.linked_outsiders.extend(peer.member());
+            }
 
             let Some(member) = peer.member().filter(|member| cx.view.roster.counts(*member)) else { continue };
-            stability.outsiders.extend(link.is_none().then_some(member));
+            if link.is_none() {
+                stability.outsiders.push(member);
+            }
 
             // An outsider's link is always near. A member's is counted only after its first successful repair.
-            near.extend(link.is_none_or(|link| link.usage.is_near() && peer.is_repaired).then_some(member));
+            if link.is_none_or(|link| link.usage.is_near() && peer.is_repaired) {
+                near.push(member);
+            }
         }
         stability.linked_outsiders.sort();
         near.sort();
@@ -325,7 +333,9 @@ impl Group {
             stability.heartbeat_due = Some(cx.now + heartbeat_every(cx.view.config));
 
             // No heartbeats were due so far, so the children's silence counts from now.
-            stability.children.values_mut().for_each(|child| child.heard = cx.now);
+            for child in stability.children.values_mut() {
+                child.heard = cx.now;
+            }
             plan(&mut stability.report_due, cx.now);
         }
 
@@ -379,7 +389,9 @@ impl Group {
         stability.report_not_before = cx.now + REPORT_EVERY;
         let subtree = stability.subtree(cx);
         let Some(update) = stability.reported.advance_to(&subtree, is_heartbeat) else { return };
-        stability.children.values_mut().for_each(|child| child.has_news = false);
+        for child in stability.children.values_mut() {
+            child.has_news = false;
+        }
 
         match self.tree.parent() {
             Some(parent) => cx.actions.push(Action::Send(parent, Body::Report(update))),

@@ -119,7 +119,9 @@ impl Group {
             }
         }
 
-        review_at.into_iter().for_each(|at| self.plan_review(at));
+        if let Some(at) = review_at {
+            self.plan_review(at);
+        }
         ready.into_iter().max_by_key(|(election, parent)| (*election, parent.was_neighbour))
     }
 

@@ -124,7 +124,9 @@ impl Identity {
         };
         events.push_back(Event::RolledBack { was: former.replica, commits: 0 });
         // Retired in time, like the ids of tabs that are gone: this may be in the middle of a frame.
-        former.since.into_iter().for_each(|id| self.note_out(id, now));
+        for id in former.since {
+            self.note_out(id, now);
+        }
         true
     }
 

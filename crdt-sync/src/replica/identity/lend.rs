@@ -123,7 +123,11 @@ impl Identity {
     /// Treats no id as free any more, as this store may be an older copy and they may have been lent since.
     pub(crate) fn doubt_lent(&mut self, config: &Config) {
         match config.role {
-            Role::Replica => self.lent.values_mut().for_each(|last| *last = None),
+            Role::Replica => {
+                for last in self.lent.values_mut() {
+                    *last = None;
+                }
+            }
             _ => self.lent.clear(),
         }
     }

@@ -34,7 +34,10 @@ impl Identity {
     /// its counters were skipped before.
     pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<Own> {
         const SKIPPED: u64 = 1 << 16;
-        let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
+        if !self.back.is_heir {
+            return None;
+        }
+        let former = self.former.as_mut()?;
 
         // An inherited id begins with `last` at 0. So a `last` that is above 0 and covers all seen dots was set by an
         // earlier skip.

@@ -47,7 +47,7 @@ impl Peer {
     /// Returns the peer's id, if the link is open and both ends have offered to form a group.
     pub(crate) fn group_member(&self) -> Option<ReplicaId> {
         let has_offered = self.open.as_ref().is_some_and(|open| open.features & Open::GROUPS != 0);
-        self.member().filter(|_| has_offered && self.may_form_group() && !self.closed)
+        if has_offered && self.may_form_group() && !self.closed { self.member() } else { None }
     }
 }
 

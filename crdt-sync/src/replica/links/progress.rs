@@ -49,7 +49,9 @@ impl<S: Model> Links<S> {
     }
 
     pub(crate) fn leave_all_behind(&mut self) {
-        self.peers.values_mut().for_each(|peer| peer.behind = true);
+        for peer in self.peers.values_mut() {
+            peer.behind = true;
+        }
     }
 
     /// Sets whether the records of these writers are pushed to a peer, as it has asked. It declines those that another
@@ -100,7 +102,9 @@ impl<S: Model> Links<S> {
     }
 
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
-        self.peers.values_mut().for_each(|peer| peer.announce.subtract(dots));
+        for peer in self.peers.values_mut() {
+            peer.announce.subtract(dots);
+        }
     }
 
     /// Returns the rows that have changed since the peer was last sent them, and marks them as sent. They take at most
@@ -134,7 +138,7 @@ impl<S: Model> Links<S> {
 
             // The peer adds each row to what it has heard before, and a stream loses nothing. So on a stream, the base
             // and the dots of retired replicas are left out if an earlier row has brought them.
-            let sent = sent.filter(|_| peer.kind == LinkKind::Stream);
+            let sent = if peer.kind == LinkKind::Stream { sent } else { None };
             let has_base = sent.is_some_and(|sent| sent.digests.0 == digests.0);
             let has_retired = sent.is_some_and(|sent| sent.retired == Some(retired_hash));
             let bytes = ID_BYTES + RUN_BYTES * if has_base { known.rest().run_count() } else { known.run_count() };

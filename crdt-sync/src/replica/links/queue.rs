@@ -115,13 +115,15 @@ impl<S: Model> Links<S> {
     pub(crate) fn drop_messages(&mut self) {
         self.held.clear();
         self.held_bytes = 0;
-        self.peers.values_mut().for_each(|peer| peer.held_bytes = 0);
+        for peer in self.peers.values_mut() {
+            peer.held_bytes = 0;
+        }
         self.ready.clear();
     }
 
     /// Returns the message that [`encode_next`](Self::encode_next) takes.
     pub(crate) fn next_message(&self) -> Option<&(PeerId, Message<S>)> {
-        self.ready.front().filter(|_| self.pieces.is_empty())
+        if self.pieces.is_empty() { self.ready.front() } else { None }
     }
 
     /// Returns the next encoded frame. Once no message is ready, it also frees the cache of pushes that were encoded

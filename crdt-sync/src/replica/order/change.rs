@@ -50,7 +50,7 @@ struct Attempt {
 
 impl Change {
     pub(super) fn due(&self) -> Option<Steady> {
-        self.attempt.as_ref().filter(|_| DECIDES).map(|attempt| attempt.asks_at)
+        if DECIDES { Some(self.attempt.as_ref()?.asks_at) } else { None }
     }
 }
 
@@ -169,15 +169,18 @@ impl<S: Model> Order<S> {
     }
 
     pub(crate) fn note_end_proposed(&mut self, slot: u64) {
-        self.change.attempt.iter_mut().for_each(|attempt| attempt.proposed_at = Some(slot));
+        if let Some(attempt) = &mut self.change.attempt {
+            attempt.proposed_at = Some(slot);
+        }
     }
 
     /// Returns whether an answer belongs to the handover, and counts it then.
     pub(crate) fn take_handover(&mut self, view: &View<'_>, from: PeerId, answer: &Answer) -> bool {
-        let attempt = self.change.attempt.as_mut().filter(|attempt| attempt.call.0 == answer.call);
-        let Some(attempt) = attempt.filter(|_| answer.verdict == Verdict::Yes && answer.of.is_none()) else {
+        let Some(attempt) = &mut self.change.attempt else { return false };
+        if attempt.call.0 != answer.call || answer.verdict != Verdict::Yes || answer.of.is_some() {
             return false;
-        };
+        }
+
         let is_asked =
             |id: &ReplicaId| view.voting.electorate().is_some_and(|all| all.everybody().any(|one| one == *id));
         let Some(replica) = view.peers.get(&from).and_then(speaker).filter(is_asked) else { return false };
@@ -205,5 +208,5 @@ fn abstains(view: &View<'_>, id: ReplicaId) -> bool {
 
 /// Returns the replica on this link, if it can take part in a change.
 fn speaker(peer: &Peer) -> Option<ReplicaId> {
-    peer.member().filter(|_| peer.is_open() && peer.rank == Rank::Server && peer.takes_part())
+    if peer.is_open() && peer.rank == Rank::Server && peer.takes_part() { peer.member() } else { None }
 }

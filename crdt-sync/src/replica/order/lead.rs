@@ -162,10 +162,10 @@ impl<S: Model> Order<S> {
         // A leader with nothing to ask saves the pass over all links.
         let links = if has_requests { cx.view.voter_links() } else { Vec::new() };
         for link in links {
-            let voter = cx.view.peers.get(&link).and_then(Peer::member);
-            let voter = voter.filter(|_| !self.asked.contains_key(&link));
-            let question = voter.and_then(|voter| self.seat.question(voter, &cx.view.here()));
-            if let Some(question) = question {
+            if let Some(voter) = cx.view.peers.get(&link).and_then(Peer::member)
+                && !self.asked.contains_key(&link)
+                && let Some(question) = self.seat.question(voter, &cx.view.here())
+            {
                 self.asked.insert(link, ());
                 cx.actions.push(Action::Send(link, Message::Slot(question)));
             }

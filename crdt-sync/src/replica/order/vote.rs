@@ -109,7 +109,11 @@ impl<S: Model> Order<S> {
     /// Returns the dot of the slot that has to be decided here before somebody is told what the newest commit is.
     pub(crate) fn open_slot(&self, view: &View<'_>) -> Option<Dot> {
         let settled = self.seat.vote.settled_at(&view.here());
-        Dot::new(view.voting.group(), settled).filter(|_| settled > view.slot() && view.voting.alone().is_none())
+        if settled > view.slot() && view.voting.alone().is_none() {
+            Dot::new(view.voting.group(), settled)
+        } else {
+            None
+        }
     }
 
     /// Returns whether the message has a ballot that is made up.

@@ -36,7 +36,7 @@ impl Limit {
     /// Returns the limit, if there is one. A page is nobody's server, so in its build this is `None`, which leaves the
     /// checks out.
     pub(super) fn bytes_max(&self) -> Option<u64> {
-        self.bytes_max.filter(|_| cfg!(not(crdt_small)))
+        if cfg!(crdt_small) { None } else { self.bytes_max }
     }
 
     /// Returns the largest size that edits can leave behind: the limit, unless the data is larger already.

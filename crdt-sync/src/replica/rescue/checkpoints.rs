@@ -124,7 +124,9 @@ impl<S: Model> Checkpoints<S> {
     pub(super) fn take(&mut self, first: Dot) -> Option<Box<S::Checkpoint>> {
         let mut from_there = self.all.drain(..).skip_while(|checkpoint| checkpoint.first() != first);
         let mut checkpoint = from_there.next()?;
-        from_there.for_each(|later| checkpoint.followed_by(later.first().replica()));
+        for later in from_there {
+            checkpoint.followed_by(later.first().replica());
+        }
         Some(checkpoint)
     }
 }

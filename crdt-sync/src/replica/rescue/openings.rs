@@ -100,9 +100,11 @@ impl Heard {
 
     /// Notes how far the replica at a stream has got. Returns whether that is news.
     fn add_linked(&mut self, peer: &Peer, received: &DotSet) -> bool {
-        let Some(open) = peer.open.as_ref().filter(|_| peer.kind == LinkKind::Stream && is_writer(peer)) else {
+        let Some(open) = &peer.open else { return false };
+        if peer.kind != LinkKind::Stream || !is_writer(peer) {
             return false;
-        };
+        }
+
         let last = peer.acked.last(open.replica).min(received.last(open.replica));
         // An opening without new edits loses none.
         let has_edits = last > 0 && !self.0.iter().rev().any(|old| old.replica == open.replica && old.last >= last);
@@ -142,7 +144,9 @@ impl Openings {
             openings.heard.add(maker, true);
         }
 
-        ids.into_iter().for_each(|(replica, last)| openings.begin(Opening { replica, nonce, last }));
+        for (replica, last) in ids {
+            openings.begin(Opening { replica, nonce, last });
+        }
         openings
     }
 
@@ -209,9 +213,11 @@ impl<S: Model> Rescue<S> {
 
     /// Notes how far the opening of each linked peer has got, and has the next batch store all news.
     pub(crate) fn remember_openings(&mut self, cx: &mut Context<'_, S>) {
-        for peer in cx.view.peers.values().filter(|_| cx.view.has_rows) {
-            if self.openings.heard.add_linked(peer, cx.view.received) {
-                cx.actions.push(Action::SaveMeta);
+        if cx.view.has_rows {
+            for peer in cx.view.peers.values() {
+                if self.openings.heard.add_linked(peer, cx.view.received) {
+                    cx.actions.push(Action::SaveMeta);
+                }
             }
         }
         if core::mem::take(&mut self.openings.is_unsaved) && cx.view.has_rows {
@@ -308,7 +314,9 @@ impl<S: Model> Rescue<S> {
         // The link of the earlier opening may not be known to be down yet.
         let is_earlier = |(link, peer): &(&PeerId, &Peer)| **link != from && peer.is(id);
         let earlier: Vec<PeerId> = cx.view.peers.iter().filter(is_earlier).map(|(link, _)| *link).collect();
-        earlier.into_iter().for_each(|link| self.remember_opening(cx, link));
+        for link in earlier {
+            self.remember_opening(cx, link);
+        }
         if let (Some(peer), Some(link)) = (cx.view.peers.get(&from), self.links.get_mut(&from)) {
             link.reminders_left = if peer.kind == LinkKind::Datagram { 4 } else { 1 };
         }
@@ -352,9 +360,9 @@ impl<S: Model> Rescue<S> {
         let peers = cx.view.partners(|link, peer| is_writer(peer) && cx.view.has_room(link));
         for to in Self::random_window(cx, &peers, FAN_OUT) {
             self.send_earlier_openings(cx, to);
-            Self::random_window(cx, &absent, PASSED_ON_MAX)
-                .into_iter()
-                .for_each(|heard| cx.actions.push(Action::Send(to, Message::Heard(heard))));
+            for heard in Self::random_window(cx, &absent, PASSED_ON_MAX) {
+                cx.actions.push(Action::Send(to, Message::Heard(heard)));
+            }
         }
     }
 

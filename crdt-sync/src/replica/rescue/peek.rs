@@ -106,7 +106,7 @@ impl<S: Model> Rescue<S> {
 
         // After a `Cancel`, entries may be missing. The peer then counts as having received nothing, so that their
         // absence proves nothing.
-        let peer_received = peek.received.filter(|_| is_complete).unwrap_or_default();
+        let peer_received = if is_complete { peek.received.unwrap_or_default() } else { DotSet::new() };
 
         // These edits have left already, so a difference can only be reported to the application, which the watch does.
         if !peek.may_move {

@@ -90,7 +90,9 @@ impl<S: Model> Rescue<S> {
             Some(dropped) => checkpoints.push(dropped.advance(state, view.identity.writer())),
             None => checkpoints.begin(state, view.identity.writer()),
         }
-        checkpoints.firsts().for_each(|first| self.unshown.add(first));
+        for first in checkpoints.firsts() {
+            self.unshown.add(first);
+        }
         self.suspicion = Default::default();
         self.reissue = Reissue::Possible(checkpoints, self.moves.unused_id());
     }

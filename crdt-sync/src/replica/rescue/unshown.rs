@@ -48,9 +48,11 @@ impl Unshown {
     pub(super) fn open(meta: Option<&Meta>, writer: &Writer) -> Self {
         let mut firsts = meta.map_or_default(|meta| meta.unshown.clone());
         let is_resumed = meta.is_some_and(|meta| meta.replica == writer.id());
-        let next = Dot::new(writer.id(), writer.last() + 1).filter(|_| is_resumed);
+        let next = if is_resumed { Dot::new(writer.id(), writer.last() + 1) } else { None };
         let probes = firsts.iter().chain(next).collect();
-        firsts.extend(next.filter(|_| firsts.last(writer.id()) == 0));
+        if firsts.last(writer.id()) == 0 {
+            firsts.extend(next);
+        }
         Self { is_on: true, firsts, probes, has_stored_checkpoints: false }
     }
 
@@ -69,7 +71,9 @@ impl Unshown {
     /// Notes that a peer has all edits before these, which are the first ones of their openings.
     pub(super) fn begin_at(&mut self, openings: Vec<Dot>) {
         self.firsts = DotSet::new();
-        openings.into_iter().for_each(|first| self.add(first));
+        for first in openings {
+            self.add(first);
+        }
     }
 
     /// Forgets these dots, which name no own edits any more.
@@ -202,7 +206,9 @@ impl<S: Model> Rescue<S> {
             let others = self.unshown.firsts.difference(&[first].into_iter().collect());
             self.show(cx);
             self.unshown.firsts = others;
-            self.unshown.firsts.extend(Dot::new(id, own_last + 1).filter(|_| their_last <= own_last));
+            if their_last <= own_last {
+                self.unshown.firsts.extend(Dot::new(id, own_last + 1));
+            }
         }
     }
 

@@ -80,7 +80,9 @@ impl<S: Model> Watch<S> {
         }
         // Older doubts move to this link, too, as their own link may have gone before it brought an answer. A record is
         // requested only if there is an own hash to compare it with.
-        self.doubts.iter_mut().for_each(|doubt| doubt.link = link);
+        for doubt in &mut self.doubts {
+            doubt.link = link;
+        }
         self.doubts.iter().filter(|doubt| doubt.hash.is_some()).map(|doubt| doubt.first).collect()
     }
 
@@ -127,7 +129,11 @@ impl<S: Model> Watch<S> {
 
     /// Ends the sync on this link. What is removed from now on was removed by somebody who had seen it.
     pub(crate) fn repaired(&mut self, link: PeerId) {
-        self.doubts.iter_mut().filter(|doubt| doubt.link == link).for_each(|doubt| doubt.is_syncing = false);
+        for doubt in &mut self.doubts {
+            if doubt.link == link {
+                doubt.is_syncing = false;
+            }
+        }
     }
 }
 

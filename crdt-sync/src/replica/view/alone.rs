@@ -39,7 +39,10 @@ impl Alone {
         let (above, step) = if takes_over { (greatest, 2) } else { (before, 1) };
         Claim {
             revision: above.map_or(0, |claim| claim.revision.saturating_add(step)),
-            store: before.filter(|_| self.mandate != Mandate::All).map_or(self.store, |claim| claim.store),
+            store: match before {
+                Some(claim) if self.mandate != Mandate::All => claim.store,
+                _ => self.store,
+            },
             voter: view.id(),
             group: view.voting.group(),
         }

@@ -63,10 +63,13 @@ impl View<'_> {
     /// bring such dots, so any that were seen came from a server.
     pub(crate) fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
         let mut dots = DotSet::new();
+        if !self.voting.has_order() {
+            return dots;
+        }
 
         // Cache the answer for the last id, as `is_reserved` scans the links and one id may have many runs.
         let mut checked = None;
-        for set in sets.into_iter().filter(|_| self.voting.has_order()) {
+        for set in sets {
             for (id, first, last) in set.difference(self.seen).runs() {
                 if checked.is_none_or(|(before, _)| before != id) {
                     checked = Some((id, self.is_reserved(id)));

@@ -9,7 +9,7 @@ impl Voting {
     /// voter, unless voters are configured. `former` lists the stores that this one was restored from.
     pub(crate) fn serve(&mut self, alone: Option<Alone>, former: &[ReplicaId]) {
         let relay = self.relay.get_or_insert_default();
-        relay.alone = alone.filter(|_| self.source != Source::Configured);
+        relay.alone = if self.source == Source::Configured { None } else { alone };
         relay.former = former.iter().map(|store| (*store, ())).collect();
         // Another claim may hold now, so it is read again.
         self.claim_field_len = usize::MAX;

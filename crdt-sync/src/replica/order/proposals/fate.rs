@@ -107,14 +107,10 @@ impl<S: Model> Order<S> {
 
         // The first dot of the record names its slot: `own.replica` is the shared id under which commits are written,
         // and `own.first` the counter. The cache `decided` holds only slots of the present such id.
-        let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
-        let hash = self
-            .proposals
-            .decided
-            .get(&own.first)
-            .copied()
-            .filter(|_| own.replica == view.voting.group())
-            .or_else(logged);
+        let hash = match self.proposals.decided.get(&own.first) {
+            Some(hash) if own.replica == view.voting.group() => Some(*hash),
+            _ => Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first)),
+        };
 
         match hash {
             _ if faulty!(view.config, PassedIsCommitted) => Some(Fate::Chosen),

@@ -15,8 +15,12 @@ impl<S: Model> Order<S> {
     /// and a sequencer is read before it is written to.
     pub(super) fn hold_new_proposal(&mut self, cx: &mut Context<'_, S>) {
         let is_alone = cx.view.votes() && cx.view.majority() == 1;
-        if !is_alone && !cx.view.voting.is_sequenced() && !(cx.reissuable)().is_empty() {
-            self.proposals.waiting.last_mut().into_iter().for_each(|proposal| proposal.rests_until = HELD);
+        if !is_alone
+            && !cx.view.voting.is_sequenced()
+            && !(cx.reissuable)().is_empty()
+            && let Some(proposal) = self.proposals.waiting.last_mut()
+        {
+            proposal.rests_until = HELD;
         }
     }
 
@@ -43,6 +47,8 @@ impl<S: Model> Order<S> {
     pub(crate) fn pass_own_proposals(&mut self, cx: &mut Context<'_, S>, now: Now) {
         let is_here = |one: &mut Proposal<S>| matches!(one.origin, Origin::Here { .. }) && !one.may_be_out();
         let passed: Vec<_> = self.proposals.waiting.extract_if(.., is_here).collect();
-        passed.iter().for_each(|proposal| self.conclude(cx, proposal, Fate::Passed, now));
+        for proposal in &passed {
+            self.conclude(cx, proposal, Fate::Passed, now);
+        }
     }
 }

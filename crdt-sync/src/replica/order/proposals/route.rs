@@ -66,8 +66,11 @@ impl<S: Model> Order<S> {
     /// Notes that a record is put to the voters, so that its proposal cannot be taken back.
     pub(crate) fn offered(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
         self.keep_causes_of(cx, record);
-        let same = |one: &&mut Proposal<S>| *one.record == *record;
-        self.proposals.waiting.iter_mut().filter(same).for_each(|proposal| proposal.is_out = true);
+        for proposal in &mut self.proposals.waiting {
+            if *proposal.record == *record {
+                proposal.is_out = true;
+            }
+        }
     }
 
     /// Forwards the waiting proposals that this replica does not offer to the voters itself, and asks for the fate of
