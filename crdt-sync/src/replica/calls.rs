@@ -10,13 +10,8 @@
 //! What is missing for a call is a gap like any other: it is asked for, of one replica after the other (delivery/gaps.rs).
 //!
 //! A *call* is a read at a consistency level, a request for acknowledgements, or a question that the replica asks by
-//! itself. Its [`Aim`] says when it is complete. A call is *woken* when something has arrived for it, and is then
-//! checked at the end of that input. To *reissue* own edits is to give them new dots, because a peer has other edits
-//! under the old ones.
-//!
-//! *Voters* are the servers that form quorums. The *window* limits how many own edits may be unconfirmed, the
-//! *confirmation* asks the voters whether data is committed, and *probes* measure the lag of links. Each has its own
-//! file. `faulty!` is false outside tests, where it switches on a deliberate bug.
+//! itself. Its [`Aim`] says when it is complete. It is checked at the end of each input that has brought something for
+//! it.
 
 mod achieved;
 mod age;

@@ -1,10 +1,7 @@
-//! Delays the reports of conflicts while writers keep overruling each other at one value. Such a series is a *stream*.
+//! Delays the reports of conflicts while writers keep overruling each other at one value, in a [`Stream`].
 //!
 //! While two people drag one shape, each frame overrules a write. Its writer replaces it in the next frame, so only the last one
 //! needs a report.
-//!
-//! A *conflict* is a write that a merge has hidden behind a concurrent one, the *winner*. A *report* tells the
-//! application of it.
 
 use core::time::Duration;
 

@@ -1,11 +1,7 @@
 //! Holds the state of delivery: records on their way in and out, the edits that are missing, and the repairs that bring
 //! them.
 //!
-//! A *record* holds consecutive edits of one writer, and names the edits that they were based on (its *causes*). A
-//! *repair* is an anti-entropy session in which two replicas find and exchange what differs.
-//!
-//! A *batch* is one atomic write to the store. A peer is *pushed* a record, or is only told its dots, which *announces*
-//! it. An idle replica at a relay may *sleep*: it drops its data from memory.
+//! A peer is either *pushed* a record, or only told its dots, which *announces* it.
 
 mod fetches;
 pub(super) mod gaps;

@@ -9,12 +9,8 @@
 //! Only the first is needed for safety: a replica waits for each one that it has heard of, until it is told that this one has the
 //! edit. Each result of the tree names its members, so it stays true while the tree changes.
 //!
-//! A *near* link pushes or announces all edits. A member *counts* if an edit is stable only once that member has it on
-//! disk; the *roster* lists them. A *review* checks all links, and updates the tree and the neighbours.
-//!
-//! An *election* chooses the tree, and has a rising *term*. A *report* goes up the tree with what a subtree has, and
-//! the *result* comes down. A link's *lane* says which edits it carries. While a newcomer is *loading*, its *repairs*
-//! (anti-entropy sessions) run one at a time.
+//! An election chooses the tree, and has a rising term. A *report* goes up the tree with what a subtree has, and the
+//! *result* comes down. A *review* checks all links, and updates the tree, the neighbours and each link's [`Lane`].
 
 mod aggregate;
 pub(super) mod loading;

@@ -1,9 +1,8 @@
 //! The identity: under which id this replica writes, which ids it had, and which it lends.
 //!
 //! After a restart of its machine, a store may be an older copy. Its replica then writes under a temporary id, and
-//! takes its *former* one back once peers, its *witnesses*, have confirmed that no edit is missing. A server *lends*
-//! ids to browser tabs. In *lease* mode, edits are sent before they are durable. `faulty!` is false outside tests,
-//! where it switches on a deliberate bug.
+//! takes its *former* one back once the peers from before the restart, its *witnesses*, have confirmed that no edit is
+//! missing.
 
 mod former;
 mod lend;

@@ -1,11 +1,10 @@
 //! The links, and what is known of the peer at each. Others may read a [`Peer`], but only this part changes one.
 //!
-//! A peer begins with its *introduction* (`Open`). A *repair* is an anti-entropy session. A client may open the first
-//! one *at once*, without waiting for the server's introduction.
+//! Each end begins with its introduction, an [`Open`]. A client may open the first repair at once, without waiting for
+//! that of the server.
 //!
 //! A *home* is a server through which a client syncs and reaches the voters. A *hint link* leads to a shared message
-//! system: it has many senders, and no repair runs on it. A *near* link pushes or announces all edits. Only a large
-//! group of servers has other links.
+//! system: it has many senders, and no repair runs on it.
 
 mod frames;
 #[cfg(feature = "drive")]

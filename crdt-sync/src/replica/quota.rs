@@ -3,9 +3,9 @@
 //!
 //! A relay also gives it a document's share of the memory. The result of an edit then has to fit in both measures.
 //!
-//! A writer whose edits do not fit is *held*. It gets another *attempt*, a repair (anti-entropy) with all its edits,
-//! after a rest and once something has changed. The entries that it sends in a repair are its *upload*, and the *stage*
-//! keeps those of interrupted repairs. Sizes are estimated by a *gauge*, which is off until somebody asks for the size.
+//! A writer whose edits do not fit is put on [`Hold`]. It gets another attempt, a repair with all its edits, after a
+//! rest and once something has changed. The entries that it sends in a repair are its *upload*. Sizes are estimated by
+//! a gauge, which is off until somebody asks for the size.
 
 mod gauge;
 mod limit;

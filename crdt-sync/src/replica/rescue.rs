@@ -2,8 +2,8 @@
 //!
 //! That happens if a store was put back unnoticed, or somebody else has used the id. `docs/internals/restores.md` has the cases.
 //!
-//! An *opening* is one run of a replica on its store, named by a random nonce. To *reissue* edits is to make them again
-//! under a fresh id, because a peer has other edits under their dots.
+//! An *opening* is one run of a replica on its store, named by a random nonce. Two different edits under one dot are a
+//! *clash*. To *reissue* edits, or to *move* them, is to make them again under a fresh id after a clash.
 //!
 //! Own edits are *unshown* until any of them has left this replica. A *checkpoint* marks where they begin, so that they
 //! can be rolled back.

@@ -9,9 +9,8 @@
 //! has granted some since then grants only the rest.
 //!
 //! A bounded counter never falls below zero, as each replica spends only its own share, its *rights*. Rights of which a
-//! caller was told are *kept* for it for a moment. An *heir* also owns the rights of the earlier ids of its lineage. A
-//! *lineage* is the ids that one store has had, and a *holder* is a replica that has rights. A *retired* replica makes
-//! no more edits, so it grants nothing.
+//! caller was told are kept for it for a moment. An heir also owns the rights of the earlier ids of its *lineage*, the
+//! ids that one store has had. A retired replica grants nothing.
 
 use core::time::Duration;
 use std::cmp::Reverse;

@@ -1,13 +1,11 @@
 //! Tracks the *members*, which are the other replicas that keep the scope's data: what each is known to have, and which
 //! will write no more.
 //!
-//! An edit is *stable* once every member that *counts* has it on disk. A member begins to count after a repair
-//! (anti-entropy) with a replica that does, and becomes *active* once it has all that is stable. After a long silence
-//! it is *dormant*, and counts no more. A *retired* replica makes no more edits, and leaves the roster.
+//! An edit is *stable* once every member that *counts* has it on disk. A member begins to count after a repair with a
+//! replica that does, and its [`Standing`] becomes active once it has all that is stable. A *retired* replica makes no
+//! more edits, and leaves the roster.
 //!
-//! A new member is *joining*. *Hearsay* is what one peer says of another replica. A *run* is a range of consecutive
-//! dots, and the memory for what members have is limited in runs. A *base* is a set of dots that several members share.
-//! A *group* is a set of servers that pass on who counts. `crdt_small` is the build for web pages.
+//! The memory for what members have is limited in runs of consecutive dots.
 
 #[cfg(feature = "drive")]
 mod group;
@@ -51,6 +49,7 @@ pub(crate) const MANY_WRITERS: usize = 1_024;
 /// With more retired replicas than this, most of each list of writers is about them.
 const MANY_RETIRED: usize = 64;
 
+/// What is known of one other replica that keeps the data.
 struct Member {
     standing: Standing,
     /// Stability waits for it. A joining or dormant member counts after a repair, and becomes active once it has what

@@ -1,7 +1,7 @@
 //! Sessions: what one client sees, wherever it goes.
 //!
-//! A session's *token* names the newest edits that its client has read and written, by their dots. A replica that has
-//! those dots also has all their causes. A *ticket* names the write to the store after which a result may be shown.
+//! A session's [`Token`] names only the newest edits that its client has read and written, as a replica that has those
+//! dots also has all their causes.
 
 use core::fmt;
 

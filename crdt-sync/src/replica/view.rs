@@ -1,12 +1,5 @@
 //! A read-only view of a replica's links, members and dots, for the parts that decide what to send. It does not name
 //! the data type, so code on it is compiled once.
-//!
-//! A *near* link pushes or announces all edits. Only a large group of servers has other links. A *hint link* leads to a
-//! shared message system: it has many senders, and no repair runs on it. An edit is *stable* once every active replica
-//! has it on disk.
-//!
-//! The *roster* lists the other replicas and what each is known to have. A *joiner* is one that has not caught up yet.
-//! A *repair* compares two replicas and exchanges what differs.
 
 mod alone;
 mod homes;

@@ -1,12 +1,11 @@
 //! Who decides the order of commits: the voters that the state names, or a sequencer. `strong/voters.rs` has the rules.
 //!
-//! The *electorate* is the list of voters with its revision. Each *step* of a change is a commit that writes it into
-//! the state. Commits are written under a shared id, the *group*. Without configured voters, a relay *announces* its
-//! own to its clients, the *followers*. A store that is the only voter marks the scope as its own by a *claim*.
+//! Each step of a change of the [`Electorate`] is a commit that writes it into the state. Commits are written under a
+//! shared id, the *group*. Without configured voters, a relay announces its own to its clients, which follow them. A
+//! store that is the only voter marks the scope as its own by a [`Claim`], and commits under a group of its own,
+//! wherever its [`Mandate`] allows.
 //!
-//! A client's *homes* are the servers that it connects to. `fields` is the state, if its type has named fields and so
-//! can hold steps and claims. A store that votes alone commits under a group of its own, and its *mandate* says where
-//! it may do so: on the scopes that it has claimed, also on free ones, or on all.
+//! `fields` is the state, if its type has named fields and so can hold steps and claims.
 
 mod alone;
 #[cfg(feature = "relay")]

@@ -1,15 +1,6 @@
 //! Works out what this replica can vouch for: the guarantees of a read, and the outcome of a call.
 //!
-//! Data is *committed* once a majority of the voters has it on disk, and *stable* once every active replica has. A
-//! *token* holds the dots that a client has read and written. `faulty!` is false outside tests, where it switches on a
-//! deliberate bug.
-//!
-//! A *call* is a request that is answered later, by its deadline at the latest. The *frontier* is the set of the newest
-//! received dots: every other received edit is a cause of one of them.
-//!
-//! A *commit* is an edit that the voters put into one order, and may change who votes. Commits are written under the id
-//! `voting.group()`, and `view.slot()` is the number of the last one here. The list of voters is *sealed* while it
-//! changes.
+//! Data is *committed* once a majority of the voters has it on disk.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

@@ -1,10 +1,8 @@
 //! Measures how old the data here may be.
 //!
-//! The replica asks all voters for their newest dots, in a *round*. Once all that a voter has named is here, the data
-//! is no older than the question, compared with that voter. A *bounded* read is one that limits this age.
-//!
-//! *Voters* are the servers that form quorums. A *frontier* is the newest dots of a replica, which stand for all that
-//! it has. The machine *sleeps* when it is suspended.
+//! The replica asks all voters for their frontiers. Once all that a voter has named is here, the data is no older than
+//! the question, compared with that voter. A bounded read limits this age. The time for which the machine sleeps
+//! counts, too.
 
 use core::time::Duration;
 

@@ -1,7 +1,4 @@
 //! Buffers the questions of peers until the dots that they name are on disk here, or their deadline passes.
-//!
-//! A *question* (`Ask`) wants to hear once some edits are on disk here. A *call* is such a wait of this replica's own.
-//! *Voters* are the servers that form quorums.
 
 use core::time::Duration;
 

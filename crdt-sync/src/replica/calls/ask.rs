@@ -1,5 +1,5 @@
 //! Sends the questions of waiting calls to other replicas, and counts their answers. A question asks whether the peer
-//! has an edit on disk, or which its newest edits (its *frontier*) are.
+//! has an edit on disk, or for its frontier.
 //!
 //! ```text
 //!   acknowledge   Ask { need }          ──► voters    ◄── Answer (yes), once it is on disk there
@@ -8,11 +8,8 @@
 //! ```
 //! Questions and answers name a few dots each. Edits themselves take the same way as always: by push and repair.
 //!
-//! A client without a link to a voter asks its *home* server, which passes the question on. While the voters change,
-//! their list is *sealed*, and questions wait. `faulty!` is false outside tests, where it switches on a deliberate bug.
-//!
-//! A *call* is a read or a wait for acknowledgements, and its `Aim` says when it is complete. A voter's `Age` records
-//! how fresh the data here is, compared with that voter. In a large group, *far* links carry no routine announcements.
+//! A client without a link to a voter asks its home, which passes the question on. While the voters change, questions
+//! wait.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};

@@ -2,10 +2,6 @@
 //!
 //! Gossip can't show that data is committed, because it may be about former voters. So a poll that finds only gossip leaves a
 //! request here, and the next input or timeout turns that into a question.
-//!
-//! Data is *committed* once a majority of the voters has it on disk. *Gossip* is what replicas announce without being
-//! asked. The *frontier* is the newest received dots, which stand for all data here. A *call* is a request that is
-//! answered later.
 
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 

@@ -8,11 +8,10 @@
 //!
 //! A link that stays silent after a probe is closed, as TCP may take a quarter of an hour to notice that its peer is gone.
 //!
-//! A *source* is a link to a replica that stores the data and may write. This replica has *caught up* once a repair (an
-//! anti-entropy session) has succeeded with each source. A *near* link brings all edits; only a large group has others.
+//! A *source* is a link to a replica that stores the data and may write. This replica has *caught up* once a repair has
+//! succeeded with each source.
 //!
-//! A *call* is a request that is answered later. Each call that waits to be synced starts a new *round*, and needs a
-//! probe of that round on each link. The *roster* lists the known replicas, and those heard of recently are *active*.
+//! Each call that waits to be synced starts a new round, and needs a probe of that round on each link.
 
 use core::time::Duration;
 

@@ -10,8 +10,7 @@
 //! A page does not know which replicas are active. So it names [`Ask::ALL_ACTIVE`] in place of voters, and the home answers
 //! under that id once it knows that all of them have the edits.
 //!
-//! A *page* is a client, such as a browser tab, and its *home* is the server that it syncs through. *Voters* are the
-//! servers that form quorums. The home keeps each forwarded question as a waiting *call* of its own.
+//! The home keeps each forwarded question as a waiting call of its own.
 
 use core::time::Duration;
 

@@ -1,9 +1,7 @@
 //! Limits how many own edits may be unconfirmed by other replicas: [`Config::window`](crate::Config::window).
 //!
-//! Most peers announce what they have by themselves. Voters that are reached through a *home* server do not, nor do the
-//! *far* peers of a large group. The replica asks those for acknowledgements.
-//!
-//! A *call* is such a request, which is answered later. *Voters* are the servers that form quorums.
+//! Most peers announce what they have by themselves. Voters that are reached through a home do not, nor do the far
+//! peers of a large group. The replica asks those for acknowledgements.
 
 use core::time::Duration;
 

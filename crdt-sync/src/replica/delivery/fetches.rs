@@ -1,8 +1,7 @@
 //! Records that have to come from the disk before they can be sent.
 //!
-//! A *record* holds consecutive edits of one writer. A peer needs old ones when it requests missing dots (a
-//! *question*), or in a *repair* (anti-entropy) from the log. The replica does no I/O, so it lists each read as a
-//! *fetch* for its driver.
+//! A peer needs old records when it requests missing dots, or in a repair from the log. The replica does no I/O, so it
+//! lists each read as a [`Fetch`](crate::persistence::Fetch) for its driver.
 
 use std::collections::VecDeque;
 

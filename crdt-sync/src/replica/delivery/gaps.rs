@@ -1,11 +1,8 @@
-//! Tracks *gaps*: dots that exist elsewhere and are missing here.
+//! Tracks the dots that exist elsewhere and are missing here.
 //!
-//! Most are on their way along another path. So the replica takes a *look* at intervals, and requests only those that
-//! were already missing at the previous one. A peer *claims* a dot by saying that it has it. After several vain looks,
-//! a repair (anti-entropy) is opened.
-//!
-//! A record is *parked* while it waits for the edits that it was based on. A *call* is a read that waits for edits. A
-//! *near* link brings all new edits, and only a large group also has *far* ones.
+//! Most are on their way along another path. So the replica looks at intervals, and requests only those that were
+//! already missing at the previous look, from a peer that claims to have them. After several vain looks, it opens a
+//! repair.
 
 use core::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Buffers records that have arrived before their causes.
 //!
-//! A *record* holds consecutive edits of one writer. Its *causes* are that writer's previous dot and, in causal mode,
-//! the dots in `after`. A record is *parked* until all of them are here.
+//! The *causes* of a record are its writer's previous dot and, in causal mode, the dots in `after`.
 
 use std::sync::Arc;
 

@@ -2,9 +2,6 @@
 //!
 //! Its other repairs wait, also those that peers open. Of two replicas the one with the higher id opens the first repair, so waiting
 //! leads to ever lower ids and ends. A repair that is silent for a while loses its turn, which ends any other wait.
-//!
-//! A *repair* is an anti-entropy session, which one side opens with a `Hello`. The link whose repair may run has the
-//! *turn*.
 
 use core::time::Duration;
 

@@ -1,14 +1,10 @@
-//! Tells peers which members *count*: an edit is stable only once each of these has it on disk.
+//! Tells peers which members count.
 //!
 //! A replica names each member that it counts before it acknowledges anything more. So whoever learns that a neighbour has an edit
 //! also waits for the members behind that neighbour, and in the end for all.
 //!
-//! The roster's *version* grows whenever a member begins or ceases to count, so each link remembers the version that it
-//! was last sent. A member that was silent for long is *dormant*, and does not count. A *near* link pushes or announces
-//! all edits.
-//!
-//! The *roster* lists the other replicas and what they have. The group's spanning *tree* passes the list of its members
-//! to all of them.
+//! Each link remembers the version of the roster that it was last sent. The spanning tree passes the list of its
+//! members to all of them.
 
 use crdt_core::ReplicaId;
 

@@ -1,16 +1,13 @@
-//! Chooses the *near* links of a group: those that push or announce all edits.
+//! Chooses which links of a group are near.
 //!
 //! The members lie on two rings, in the order of two hashes of their ids. Each replica takes the linked member before and after it on
 //! each. In a full mesh both ends choose alike, and the result is a random graph with a diameter of about log n.
 //!
 //! In other topologies those links may not connect the group. So a link is released only while the tree reaches its peer without it.
 //!
-//! Links on a ring are *neighbours*, and those that stay near only to connect the group are *bridges*. The *tree* is
-//! the spanning tree of `tree.rs`. Each end sends the other its [`LinkUse`], and the greater need of the two sets the
-//! link's [`Lane`].
-//!
-//! A *released* link still carries the edits of its two ends (*direct*), or in a *bounded* group none at all (*far*). A
-//! *counted* member has caught up, so an edit is stable only once it has it. A *review* is one pass over all links.
+//! Links on a ring are *neighbours*, and those that stay near only to connect the group are *bridges*. Each end sends
+//! the other its [`LinkUse`], and the greater need of the two sets the link's [`Lane`]. A released link is direct, or
+//! in a bounded group far.
 
 use core::time::Duration;
 

@@ -2,8 +2,6 @@
 //!
 //! While the link that pushes a writer's records keeps bringing new ones, a missing record is most likely queued behind them. To
 //! ask another peer for it would double the load just when the group is slow.
-//!
-//! That link is the writer's *route*.
 
 use core::time::Duration;
 

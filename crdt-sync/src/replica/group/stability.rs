@@ -1,13 +1,11 @@
-//! Finds the *stable* dots, which all members of a group have on disk, by aggregating along the spanning tree.
+//! Finds the stable dots of a group, by aggregating along the spanning tree.
 //!
 //! Each replica reports to its parent what it has in common with its subtree. The root's result travels down. A replica also speaks
 //! for its peers outside the group, such as clients and earlier releases. Where all members are each other's neighbours, their
 //! acknowledgements say it all, and the tree only carries the list of members.
 //!
 //! Those peers outside the group are *outsiders*. A group in which not all members are neighbours is *sparse*; only
-//! then do reports have dots, and serve as heartbeats. A member *counts* if stability waits for it. The *roster* holds
-//! what each is known to have. If the tree stalls or loses a link, a new one is elected. A *near* link pushes or
-//! announces all edits.
+//! then do reports have dots, and serve as heartbeats. If the tree stalls or loses a link, a new one is elected.
 
 use core::time::Duration;
 use std::sync::Arc;

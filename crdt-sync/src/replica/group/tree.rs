@@ -2,12 +2,6 @@
 //!
 //! A replica that has lost its parent calls an election with the next term, and is its root. The greatest election floods the group,
 //! and each replica takes as its parent a peer that had it earlier. So there is no cycle, and no timeout for a root that has died.
-//!
-//! A *near* link pushes or announces all edits. It is a *neighbour* if one end has chosen it on a ring of members, or a
-//! *bridge* if it only keeps the group connected. A *counted* member has caught up, so stability waits for it.
-//!
-//! Along the tree, each replica sends its parent *reports* of the edits that its subtree has (`stability.rs`). A
-//! *review* is one pass over all links.
 
 use core::time::Duration;
 

@@ -16,8 +16,8 @@
 //! Two cases remain. The store was put back, and no peer that it meets in time has heard of the lost
 //! edits. Or the image is a copy, and the original goes on where no peer sees both. `rescue/` says what is reported then.
 //!
-//! A *witness* is a peer from before the restart, and is *met* once a repair (anti-entropy) has brought all that it
-//! has. A relay that replaces a lost store is the *heir* of that store's id.
+//! A witness is *met* once a repair has brought all that it has. A relay that replaces a lost store is the *heir* of
+//! that store's id.
 
 use core::time::Duration;
 use std::collections::VecDeque;

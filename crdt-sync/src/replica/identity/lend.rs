@@ -7,8 +7,8 @@
 //! late page and its successor would name two edits alike. Only streams carry ids: elsewhere a frame may come twice, the
 //! second time when somebody else has the id.
 //!
-//! A *home* is the server of a page, and a *tab* is the page's replica. `lent` maps an id to `None` while it is *out*,
-//! and to its last counter once it was given back. The *pool* holds unused ids from the driver.
+//! `lent` maps an id to `None` while it is out, and to its last counter once it was given back. Unused ids come from
+//! the driver, and wait in a pool.
 
 use std::collections::VecDeque;
 

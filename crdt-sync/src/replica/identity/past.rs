@@ -5,8 +5,6 @@
 //!
 //! [`Meta`] can gain no field, so both lists are stored among its openings, with the nonce [`NO_OPENING`]. Earlier releases
 //! draw no conclusion from such rows.
-//!
-//! An *opening* is one run of a replica on its store, named by a random nonce.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

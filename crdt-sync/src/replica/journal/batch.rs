@@ -1,10 +1,9 @@
-//! Collects all changes into *batches*, each one atomic write, and tracks which are durable. A *ticket* is the sequence
-//! number of a batch.
+//! Collects all changes into batches, and tracks which are durable.
 //!
 //! [`Meta`] holds the identity and the roster. It also holds `time_hi`, a bound on all issued timestamps, from which
 //! the clock restarts. So timestamps never go back after a crash.
 //!
-//! In *lease* mode, own edits may be sent before they are durable, once a batch has reserved their counters.
+//! In lease mode, own edits may be sent before they are durable, once a batch has reserved their counters.
 
 use std::sync::Arc;
 

@@ -1,5 +1,4 @@
-//! Writes changes to the *change feed*: a stored queue of what readers see differently, for a consumer such as a search
-//! index.
+//! Writes to the change feed: a stored queue of what readers see differently, for a consumer such as a search index.
 
 use crdt_core::changes::Change;
 use crdt_core::clocks::DotSet;

@@ -1,8 +1,7 @@
 //! Keeps the log: recent records that can still be sent to a peer again.
 //!
-//! A *record* holds consecutive edits of one writer, whose dots are its [`Own`]. All records are indexed here, and the
-//! newest are also cached in decoded form. A record is *stable* once every active replica has it. Methods that drop
-//! records return their dots, so that the store deletes them, too.
+//! All records are indexed here, and the newest are also cached in decoded form. Methods that drop records return their
+//! dots, so that the store deletes them, too.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

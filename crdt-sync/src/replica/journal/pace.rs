@@ -2,8 +2,7 @@
 //!
 //! A batch costs more than a record, here and at each peer that hears of it. So records that arrive close together share one.
 //!
-//! A *batch* is one atomic write to the store. The *open record* gathers the latest own edits until it is closed and
-//! sent. A *leaf* is a client whose only link leads to its server.
+//! A *leaf* is a client whose only link leads to its home.
 
 use core::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Unloads and reloads the journal of a *sleeping* replica, which keeps its links and leaves its data to the store.
+//! Unloads and reloads the journal of a sleeping replica, which keeps its links and leaves its data to the store.
 
 use super::Journal;
 use super::log::Log;

@@ -1,7 +1,4 @@
 //! Reads the frames of a link, and counts the bad ones.
-//!
-//! A long message travels in several frames, its *parts*. A *postmark* on a frame names the run of the replica that
-//! made its edits. Each end of a link first sends its *introduction*.
 
 use crdt_core::clocks::DotSet;
 

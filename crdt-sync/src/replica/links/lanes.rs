@@ -1,6 +1,5 @@
-//! Tracks the *lane* of each link in a large group of servers. A *near* link pushes or announces all edits, a *direct*
-//! one only those of its two ends, and a *far* one none. The near links are cached, so that an edit costs nothing for
-//! the others.
+//! Tracks the [`Lane`] of each link in a large group of servers. The near links are cached, so that an edit costs
+//! nothing for the others.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
@@ -10,7 +9,7 @@ use super::peer::{Peer, Rank};
 use crate::model::Model;
 use crate::primitives::{LinkKind, Open, PeerId};
 
-/// Which new edits a link carries.
+/// Which new edits a link carries. Only a large group of servers has links that are not near.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Lane {
     /// All of them, pushed or announced.

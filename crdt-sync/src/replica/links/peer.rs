@@ -1,11 +1,4 @@
 //! Holds what is known of one link and its peer, for as long as the link is up.
-//!
-//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
-//! shared message system: it has many senders, and no repair runs on it. A *home* is a server through which a client
-//! syncs and reaches the voters.
-//!
-//! Servers may form a *group*, in which not every link carries all edits. Each end first sends its *introduction*
-//! (`Open`), with its id and its features.
 
 use core::time::Duration;
 use std::sync::Arc;

@@ -1,11 +1,9 @@
 //! Tracks what each peer has, what it was sent, and what it still has to hear of.
 //!
-//! Dots whose records are not pushed to a peer are *announced*, several at a time. A *row* says which dots one other
-//! replica is known to have. It may consist of a *base* that many rows share, and a *rest*. A *leaf* is a client whose
-//! only link leads to its home server.
+//! Dots whose records are not pushed to a peer are announced, several at a time. A *row* says which dots one other
+//! replica is known to have.
 //!
-//! A *retired* replica will make no more edits. The changes to the table of these replicas are numbered, so that a peer
-//! is sent only those that it lacks. A *tab* is a replica in a browser, whose copy does not count for stability.
+//! The changes to the table of retired replicas are numbered, so that a peer is sent only those that it lacks.
 
 use core::time::Duration;
 use std::collections::VecDeque;

@@ -1,11 +1,6 @@
 //! Messages wait here until all that they may show is durable. There is no other way to a peer.
 //!
-//! A message is *held* until its batch, the store's atomic write, is durable. Then it is *ready*, and is encoded when
-//! the driver polls. The *introduction* (`Open`) is the first message of a link. A *ticket* is the sequence number of a
-//! batch.
-//!
-//! A *repair* is an anti-entropy session. A *near* link pushes or announces all edits; only a large group of servers
-//! has others.
+//! A message is [`Held`] until its batch is durable. Then it is ready, and is encoded when the driver polls.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Handles the links of a *sleeping* replica, which has dropped its data to save memory.
+//! Handles the links of a sleeping replica, which has dropped its data to save memory.
 
 use super::Links;
 use crate::model::Model;

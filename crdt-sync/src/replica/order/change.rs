@@ -4,9 +4,8 @@
 //! change ends even if its proposer is gone, and nothing about it has to be stored beside the commits.
 //!
 //! A change begins with a commit, the *seal*, after which the old voters acknowledge nothing. In the *handover*, a
-//! replica asks the old and the new voters for their newest dots, and waits until it has those edits. A second commit
-//! then activates the new voters, or keeps the old ones if time has run out. A store is *in doubt* while it may be an
-//! older copy.
+//! replica asks the old and the new voters for their frontiers, and waits until it has those edits. A second commit
+//! then activates the new voters, or keeps the old ones if time has run out.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

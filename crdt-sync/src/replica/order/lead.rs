@@ -1,8 +1,7 @@
 //! This replica as the leader: it collects promises, and offers one record after the other.
 //!
-//! This is the proposer of Paxos. A *slot* is a position in the order of commits, and the *open* one is the first
-//! undecided. A *campaign* is one attempt to lead, under one ballot; `seat` holds it, and this replica's own vote. A
-//! record is *overdue* if this voter has accepted it long ago, and has heard of no decision.
+//! This is the proposer of Paxos. `seat` holds its campaign, which is one attempt to lead under one ballot, and this
+//! replica's own vote. A record is *overdue* if this voter has accepted it long ago, and has heard of no decision.
 
 use core::time::Duration;
 use std::sync::Arc;

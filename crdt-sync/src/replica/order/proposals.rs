@@ -1,5 +1,4 @@
-//! Holds the proposals that wait for a *slot*, a position in the order of commits: those of this replica, and those
-//! that peers have asked it to get decided.
+//! Holds the proposals that wait for a slot: those of this replica, and those that peers have asked it to get decided.
 //!
 //! ```text
 //!   propose ──► a record for the slot that is open ──► the voter that leads, by way of others if need be
@@ -9,8 +8,8 @@
 //! To propose a record again does no harm: a slot has one record, whoever offers it. So a commit whose time is over is
 //! proposed on until its slot is decided, and whoever made it can still find out what became of it.
 //!
-//! A *call* names a request of the application, which is answered by an event at the latest at its deadline `by`. The
-//! *fate* of a proposal is what became of it. It is *passed* if another record has won its slot.
+//! A proposal and its caller are *passed* if another record has won the slot. A proposal is *out* if a voter may have
+//! accepted it, so that it cannot be taken back.
 
 mod fate;
 mod held;

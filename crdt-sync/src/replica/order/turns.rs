@@ -2,9 +2,6 @@
 //!
 //! A caller makes its record after it has seen the last one. So the caller next to the leader always comes first, and the
 //! others would starve. The leader therefore takes who was passed first, and waits a moment for that one.
-//!
-//! A *slot* is a position in the order of commits. A caller is *passed* if another record wins the slot that it has
-//! proposed for.
 
 use core::time::Duration;
 

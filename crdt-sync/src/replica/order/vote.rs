@@ -1,8 +1,7 @@
 //! This replica as a voter: what it has promised and accepted, and whether it may have forgotten some of that.
 //!
-//! This is the acceptor of Paxos. A *slot* is a position in the order of commits, and an *offer* is a leader's request
-//! to accept a record for one. A vote is *doubted* while its store may be an older copy, and accepts nothing until it
-//! has been recovered from other voters.
+//! This is the acceptor of Paxos. A vote is *doubted* while its store may be an older copy, and accepts nothing until
+//! it has been recovered from other voters.
 
 use std::sync::Arc;
 

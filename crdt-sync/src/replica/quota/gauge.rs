@@ -1,8 +1,7 @@
 //! Estimates the size of the data for the quota. To measure it costs a pass over all, so edits only move an estimate.
 //! It is measured anew when its error could change a decision.
 //!
-//! The *weight* of a delta is a cheap approximation of its bytes. [`Moves`] lists the dots whose entries a merge adds,
-//! removes or replaces.
+//! The *weight* of a delta is a cheap approximation of its bytes.
 
 use std::borrow::Cow;
 

@@ -1,7 +1,7 @@
 //! A bound on the size of the data in one measure, and whether the result of an edit is within it.
 //!
-//! The *gauge* estimates that size. Far below the limit there is *ample* room, and edits count with a cheap upper
-//! bound. Some types remove by adding a *tombstone*, so there is *spare* room above the limit for those.
+//! Far below the limit there is ample room, and edits count with a cheap upper bound. Some types remove by adding a
+//! tombstone, so there is spare room above the limit for those.
 
 use crdt_core::internal::Moves;
 

@@ -1,6 +1,5 @@
-//! Keeps a *checkpoint* for each opening (run) of a store whose edits are *unshown*: no other replica has been sent
-//! them. A checkpoint has the first dot of those edits, and the writer's running totals in counters before them. With
-//! it, the edits can be rolled back and made again under a fresh id.
+//! Keeps a checkpoint for each opening whose edits are unshown. It has the first dot of those edits, and the writer's
+//! running totals in counters before them. With it, the edits can be rolled back and reissued.
 //!
 //! A store is put back while it is closed. So if its edits clash with lost ones, the clash begins with the first edit of some
 //! opening. The edits before that were in the copy, and the lost run may have sent them. The replica does not know which

@@ -3,9 +3,7 @@
 //! Such a store has no log, so it keeps the hash of the first record with each checkpoint. Other replicas may read it, and send
 //! the edits that they find. So the replica asks its driver about that before it moves any.
 //!
-//! To *move* edits is to make them again under a fresh id, because a peer has other edits under their dots. A
-//! *checkpoint* marks where the unsent edits of one run begin. Edits that have left can only be *watched* for such a
-//! clash (`watch.rs`).
+//! Edits that have left can no longer move, and are only watched for a clash (`watch.rs`).
 
 use crdt_core::clocks::Dot;
 use crdt_core::dot_store::DotStore;

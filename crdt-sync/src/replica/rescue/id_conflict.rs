@@ -12,12 +12,6 @@
 //! of the id than were made here. Only a copy that goes on under the same id can give these signs falsely.
 //!
 //! Without any of that the message goes on, and [`Event::Contested`](crate::Event::Contested) hands the edits to the application.
-//!
-//! An edit is *unshown* while no other replica has been sent it. An *opening* or *run* is one lifetime of a replica on
-//! its store, and a *checkpoint* marks its first unshown edit. Two different edits under one dot are a *clash*. A
-//! *peek* asks for a peer's entries without merging them, and its result is a `Sight`. The *guard* is on if the driver
-//! keeps the state in its own form, as a browser tab does, and reports when edits leave by other ways. To *move* edits
-//! is to issue them again.
 
 use core::time::Duration;
 use std::sync::Arc;

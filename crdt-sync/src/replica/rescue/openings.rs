@@ -16,9 +16,8 @@
 //! A store without rows, such as that of a page, cannot keep openings. Its replica holds them in memory until it is closed.
 //! It takes only those that their own writers have named, and none that others pass on.
 //!
-//! An *opening* is one run of a replica on its store. A *postmark* names the opening that made a frame's edits, with
-//! their last counter. *Hearsay* is an opening that somebody other than its writer has named. A *repair* is an
-//! anti-entropy session, and a *parcel* holds its data as one byte string.
+//! A *postmark* names the opening that made a frame's edits, with their last counter. An opening is hearsay if somebody
+//! other than its writer has named it.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};

@@ -3,9 +3,8 @@
 //! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
 //! the entries that come, and cancels. Peers of every release answer that.
 //!
-//! Such a question is a *peek*. It shows whether the peer has other edits under those dots, as after a restore of this
-//! store. If so, the own edits *move* to a fresh id if they still can. A *running total* is a writer's entry in a
-//! counter, which includes its earlier increments.
+//! Such a [`Peek`] shows whether the peer has other edits under those dots, as after a restore of this store. If so,
+//! the own edits move to a fresh id if they still can.
 
 use crdt_core::Writer;
 use crdt_core::clocks::{Dot, DotSet};

@@ -4,12 +4,6 @@
 //! A replica sets a checkpoint when it opens under its old id, and when its last link goes (`checkpoints.rs`). It holds its
 //! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
 //! (`id_conflict.rs`).
-//!
-//! A *checkpoint* marks where *unshown* edits begin, which no other replica has been sent. Reissuing them is a *move*.
-//! An *opening* or *run* is one lifetime of a replica on its store.
-//!
-//! A *clash* is two different edits under one dot. `faulty!` is false outside tests, where it switches on a deliberate
-//! bug.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotRun, DotSet};

@@ -10,10 +10,8 @@
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
 //! hold the record. `openings.rs` does without logs.
 //!
-//! An *opening* is one run of a replica on its store. A *repair* is an anti-entropy session. A dot whose record is
-//! requested for comparison is a *probe*. Each link has some *tries*: after that many failed repairs, it is sent
-//! unshown edits all the same. A *checkpoint* allows unshown edits to move to a fresh id, until `keep_dots` gives it
-//! up.
+//! A dot whose record is requested for comparison is a *probe*. Each link has a few tries: after that many failed
+//! repairs, it is sent unshown edits all the same.
 
 use std::sync::Arc;
 

@@ -5,9 +5,8 @@
 //! record. It hands the copy to the application if the record or an entry differs, or if there is no record and the sync removes
 //! one of the entries.
 //!
-//! To *move* edits is to make them again under a fresh id. A *permanent* replica is one that is no browser tab. Edits
-//! are *in doubt* from the moment when such a replica turns out to have their dots, until it is clear whether it has
-//! the same edits.
+//! A *permanent* replica is one that is no browser tab. Edits are in [`Doubt`] from the moment when such a replica
+//! turns out to have their dots, until it is clear whether it has the same edits.
 
 use std::collections::VecDeque;
 

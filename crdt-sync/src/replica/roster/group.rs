@@ -1,10 +1,4 @@
 //! Serves a group of servers from the roster: says who has begun to count, and takes one set of dots for many members.
-//!
-//! A member *counts* if an edit is stable only once that member has it. A *joiner* counts, but is not active yet, as it
-//! may lack what was stable before. A *dormant* member was silent for long. A *base* is a set of dots that several
-//! members share in memory.
-//!
-//! The *roster* lists the other replicas, and what each is known to have.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,8 +1,5 @@
 //! Holds the dots that one member is known to have. Among many writers these are nearly the same for all members. So
-//! they share a *base* in memory, and each keeps only its *rest*.
-//!
-//! A *member* is another replica of the group. A *dot* names one write, by its writer and a counter. Memory is counted
-//! in *runs* of consecutive dots.
+//! they share a [`Base`] in memory, and each keeps only the rest.
 
 #[cfg(feature = "drive")]
 mod shared;

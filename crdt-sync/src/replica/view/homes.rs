@@ -1,8 +1,6 @@
-//! Decides which voters a client follows, from the answers of its *homes*, the servers that it connects to.
+//! Decides which voters a client follows, from the answers of its homes.
 //!
-//! Voters order the commits, which are written under a shared id, the *group*. A home's announcement is *settled*
-//! unless the home only offers to vote, as it knows of no commit yet. A *claim* is a commit by which a server that
-//! votes alone has marked the data as its own.
+//! A home's announcement is *settled* unless the home only offers to vote, as it knows of no commit yet.
 
 use super::View;
 use crate::primitives::{LinkKind, Open, group_of};

@@ -1,5 +1,4 @@
-//! Decides how far the peer on a link is trusted, by its *rank*: reader, writer or server. `flow/admit.rs` applies this
-//! to each message.
+//! Decides how far the peer on a link is trusted, by its [`Rank`]. `flow/admit.rs` applies this to each message.
 //!
 //! Only servers speak for the *reserved* ids: those of the voters and of the commits. A dot of such an id is
 //! *unvouched* until a server has brought it, as a client could have made it up. Nothing is reserved unless configured

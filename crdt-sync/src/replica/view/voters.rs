@@ -1,7 +1,4 @@
 //! Answers who votes, which voters are linked, and which slot is open.
-//!
-//! The *voters* are the replicas whose majority acknowledges edits and orders commits. Each commit takes a *slot* in
-//! that order, and is written under a shared id, the *group*. A *home* is a server that passes a client's questions on.
 
 use crdt_core::ReplicaId;
 use crdt_core::internal::small::Sort as _;

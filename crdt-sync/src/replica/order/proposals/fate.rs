@@ -1,10 +1,6 @@
-//! Determines the *fate* of a proposal, and reports it. It is *chosen* if it wins its slot in the order of commits,
-//! *passed* if another record does, *dropped* if its time ends before any voter has it, and *forgotten* if nobody
-//! remembers who won.
+//! Determines the [`Fate`] of a proposal, and reports it.
 //!
-//! A proposal is *out* if a voter may have accepted it, so that it cannot be taken back. A caller that was passed gets
-//! a place in the *turns*, so that it does not starve. `faulty!` is false outside tests, where it switches on a
-//! deliberate bug.
+//! A caller that was passed gets a place in line (`turns.rs`), so that it does not starve.
 
 use crdt_core::clocks::Dot;
 

@@ -1,12 +1,7 @@
 //! Where a proposal goes: to the voters if this replica leads, and otherwise towards the leader.
 //!
-//! A proposal is a record for one *slot* in the order of commits. Commits are written under a shared id, the *group*. A
-//! new group may have to begin with a commit that names its voters. `hops` counts the replicas that have passed a
+//! A new group may have to begin with a commit that names its voters. `hops` counts the replicas that have passed a
 //! proposal on.
-//!
-//! A caller is *passed* if another record wins its slot. It then gets a place in a *line*, and the leader waits a
-//! moment for its next record. A proposal is *out* if a voter may have accepted it, so that it cannot be taken back.
-//! `DECIDES` is false in builds that never vote.
 
 use std::sync::Arc;
 
