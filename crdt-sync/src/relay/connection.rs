@@ -91,20 +91,10 @@ pub(crate) struct Connection {
     /// Whether the periodic repairs on its link may pause. They must go on for a page with a socket of its own, which
     /// takes a silence for a dead line, and for voters, which learn of each other by repairs.
     pub(crate) may_rest: bool,
-    /// It is a page with a socket of its own, as all of `acf4c4a` are.
-    pub(crate) is_plain_page: bool,
     /// The connection's part of the limits of its token.
     pub(crate) by_token: Option<Share>,
     /// The memory of its token and its first frame.
     _greeting: Buffered,
-}
-
-impl Connection {
-    /// A message in the form that this client shows to its user.
-    pub(crate) fn adapt(&self, message: Message) -> Message {
-        let reason = CloseReason::in_place_of(&message).filter(|_| self.is_plain_page);
-        reason.map_or(message, |reason| Message::Close(Some(reason.frame())))
-    }
 }
 
 /// Answers what another relay asks on a channel with this label.
@@ -381,7 +371,6 @@ impl Connections {
             pass,
             trusts_writers,
             may_rest,
-            is_plain_page: asked.has_protocol && !asked.is_channel,
             by_token,
             _greeting: greeting,
         })
@@ -497,7 +486,7 @@ impl Connections {
 
         // The frame that opened the document was read for the greeting, so it is put back in front.
         let (outgoing, incoming) = link.split();
-        let outgoing = outgoing.with(|message| ready(Ok(throttle.count(connection.adapt(message)))));
+        let outgoing = outgoing.with(|message| ready(Ok(throttle.count(message))));
         let frames = stream::once(ready(Ok(connection.open.clone()))).chain(websocket::frames_in(incoming));
 
         let dismissed = pin!(async {

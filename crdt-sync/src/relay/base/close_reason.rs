@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 
 use super::budget::Shortage;
@@ -39,8 +38,6 @@ impl CloseReason {
     pub(crate) const NOT_OURS: Self = Self::new(1002, "not_ours", "the first frame must open a document");
     /// Not 4001, which such a client would report as a wrong token.
     pub(crate) const OUTDATED: Self = Self::new(1002, "outdated", crate::primitives::OUTDATED);
-    const NEWER_TYPE: Self =
-        Self::new(1002, "newer_type", "the document has a type of a newer version: update this program");
     pub(crate) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(crate) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");
@@ -90,14 +87,6 @@ impl CloseReason {
 
     const fn new(code: u16, why: &'static str, text: &'static str) -> Self {
         Self { code, why, text }
-    }
-
-    /// A page of `acf4c4a` shows the reason of a closed socket, but not that of a Refuse frame. So this replaces the frame that asks
-    /// for an update.
-    pub(crate) fn in_place_of(message: &Message) -> Option<Self> {
-        let Message::Binary(frame) = message else { return None };
-        let [_version, crate::wire::frame::REFUSE, body @ .., _, _, _, _] = &frame[..] else { return None };
-        body.ends_with(crate::wire::Refuse::NEWER_TYPE.as_bytes()).then_some(Self::NEWER_TYPE)
     }
 
     pub(crate) fn frame(self) -> CloseFrame {

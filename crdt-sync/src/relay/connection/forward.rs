@@ -106,7 +106,6 @@ impl Connections {
             token,
             address,
             is_local: false,
-            is_plain_page: false,
             is_forwarded: true,
             pass,
             trusts_writers,
@@ -179,7 +178,7 @@ pub(super) async fn proxy_to_owner(
         while let Some(Ok(message)) = from_owner.next().await {
             // Wait while the relay's memory account is overdrawn.
             backlog.room().await;
-            let message = backlog.count(connection.adapt(message));
+            let message = backlog.count(message);
             let is_last = message.is_close();
             if to_client.send(message).await.is_err() || is_last {
                 // Give the client time to read the close frame. If it closes first, `client_to_owner` ends the wait.
