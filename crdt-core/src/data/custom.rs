@@ -88,11 +88,7 @@ pub(crate) mod spell;
     note = "for a float, use `crdt_core::values::Float`, which has an order",
     note = "for a type with its own `Merge`, use `crdt_core::types::register::Merged<{Self}>` instead of a register"
 )]
-pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {
-    /// Writes each [`Float`](crate::values::Float) in it as a text. Set this while Rust programs of the release `aa4dc88` share the data:
-    /// they stop at a number there. Outside of [structs](crate::fields), it is always stored as a text.
-    const FLOATS_AS_TEXT: bool = false;
-}
+pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {}
 
 impl<T: Custom> Element for T {
     const MAY_BE_UNREADABLE: bool = true;
@@ -100,7 +96,7 @@ impl<T: Custom> Element for T {
     /// # Panics
     /// If the type's own `Serialize` returns an error for this value. Derived implementations never do.
     fn to_value(&self) -> Value {
-        self.serialize(spell::Spell { floats_as_text: T::FLOATS_AS_TEXT, marks_structs: false })
+        self.serialize(spell::Spell { floats_as_text: false, marks_structs: false })
             .expect("the `Serialize` of a `Custom` type must not fail")
     }
 

@@ -189,14 +189,9 @@ fn a_commit_does_not_take_an_unfit_value_for_a_free_place() {
 
 #[test]
 fn floats_that_a_release_stored_as_texts_open_unchanged() {
-    #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-    struct Old(Pin);
-    impl Custom for Old {
-        const FLOATS_AS_TEXT: bool = true;
-    }
     let pins = [10.5, 9.5].map(|x| Pin { x: float(x), stage: None });
     let mut old = Replica::<LwwMap<Value, Value>>::new(1);
-    for text in pins.clone().map(|pin| crdt_core::values::Element::to_value(&Old(pin))) {
+    for text in pins.iter().map(crdt_core::values::Element::to_released_value) {
         assert!(text.to_json()["x"].is_string() && Max::<Pin>::decode(&text.encode()).is_ok());
         let _ = old.edit(|map| map.insert(NOW, text.clone(), text));
     }
