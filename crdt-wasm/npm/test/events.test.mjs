@@ -123,12 +123,12 @@ test("each kind of step and event occurs often enough", (context) => {
   assert.deepEqual(missedFloors(counts), []);
 });
 
-test("an edit tells a rich text in the order of its writes, unless it has begun that text", () => {
+test("an edit tells a rich text in the order of its writes, also if it has begun that text", () => {
   const doc = createDoc({ schema: { body: t.richText(), title: t.lwwRegister() }, documentId: "d" });
   const heard = [];
   doc.onChange(({ changes }) => heard.push(changes.map(({ path }) => path[0])));
   for (const word of ["a", "b"]) doc.edit(() => (doc.root.body.insert(0, word), doc.root.title.set(word)));
-  assert.deepEqual(heard, [["title", "body"], ["body", "title"]]);
+  assert.deepEqual(heard, [["body", "title"], ["body", "title"]]);
 });
 
 test("the new keys of a map come in one change, whether or not the program holds an object for that map", () => {

@@ -210,8 +210,7 @@ export class Telling {
     if (item !== undefined) return collector.note(at, item, raw);
 
     // Only a rich text is observed as a revision.
-    if (was === Observation.Revision || is === Observation.Revision)
-      return collector.noteRichText(at, was === Observation.Absent);
+    if (was === Observation.Revision || is === Observation.Revision) return collector.noteRichText(at);
 
     // A field is mixed if data of another kind is stored under its name, or under that of a field above it. The change
     // may then be about that other data.
@@ -353,8 +352,7 @@ class ChangeCollector {
   /** The list steps of the merge that is being read. `endMerge` sorts them. */
   readonly #pendingSteps: (readonly [Group, ListStep])[] = [];
 
-  /** An edit tells the rich texts that it has begun after its other fields, as released programs have heard them. */
-  readonly #newRichTexts: Change[] = [];
+  /** The ids of the rich texts that have their change. */
   readonly #richTexts = new Set<string>();
 
   /** The items that the last changes led through, by depth. The changes of one item follow each other. */
@@ -417,11 +415,9 @@ class ChangeCollector {
   }
 
   /** Each cell of a rich text has a change of its own, and all are told as one. */
-  noteRichText(at: Base<unknown>, isBegun: boolean): void {
+  noteRichText(at: Base<unknown>): void {
     const id = idOf(at);
-    if (at.type.kind === "richText" && !this.#richTexts.has(id)) {
-      (this.isStepwise && isBegun ? this.#newRichTexts : this.changes).push({ path: at.path, kind: "richText" });
-    }
+    if (at.type.kind === "richText" && !this.#richTexts.has(id)) this.changes.push({ path: at.path, kind: "richText" });
     this.#richTexts.add(id);
   }
 
@@ -464,7 +460,6 @@ class ChangeCollector {
 
   /** Returns all changes but those of JSON and of maps. */
   end(): Changes {
-    for (const change of this.#newRichTexts) this.changes.push(change);
     for (const { change, items } of this.#groups.values()) {
       for (const [item, was, is] of items.values()) {
         if (was) (is ? change.moved : change.removed)?.push(item);

@@ -109,10 +109,9 @@ class AtRelay<S extends Schema> implements Archive {
   }
 }
 
-/** A proxy may decode a slash in a path, and resolve dots. Older relays lack the parameter, so other names do without it. */
+/** The name goes into the query, as a proxy may decode a slash in a path, and resolve dots. */
 function pathOf(name: string, below: string): string {
-  const encoded = encodeURIComponent(name);
-  return /\/|^\.\.?$/.test(name) ? `-/versions${below}${below.includes("?") ? "&" : "?"}name=${encoded}` : `${encoded}/versions${below}`;
+  return `-/versions${below}${below.includes("?") ? "&" : "?"}name=${encodeURIComponent(name)}`;
 }
 
 function ifAbsent<R>(answer: R): (error: unknown) => R | Promise<never> {
