@@ -144,11 +144,10 @@ impl Loaded {
             acceptor.map_err(|error| RelayConfigError::File(tls.certificate.clone(), error))
         });
         let webhook = config.webhook.as_ref().map(Webhook::new).transpose()?;
-        Ok(Self {
-            webhook,
-            tls: tls.transpose()?,
-            settings: Arc::new(Settings { rules: Rules::new(&config)?, config }),
-        })
+        let tls = tls.transpose()?;
+        let rules = Rules::new(&config)?;
+        let settings = Settings { rules, quota: config.quota(), documents_memory: config.documents_memory(), config };
+        Ok(Self { settings: Arc::new(settings), tls, webhook })
     }
 }
 
@@ -294,21 +293,20 @@ impl Relay {
         let mut quota = None;
         loop {
             tick.tick().await;
-            let RelayConfig {
-                document_idle_seconds: idle, documents_memory_bytes: memory_max, document_bytes_max, ..
-            } = self.settings.borrow().config;
+            let settings = Arc::clone(&self.settings.borrow());
 
             // A reload may have changed the quota, or the memory that one document may take. `replace` returns the
             // previous pair, so the open documents are told only of a change.
             let document_memory_max = self.documents.budget.document_max() as u64;
-            if quota.replace((document_bytes_max, document_memory_max)) != quota {
-                self.documents.open.set_quota(document_bytes_max, document_memory_max).await;
+            if quota.replace((settings.quota, document_memory_max)) != quota {
+                self.documents.open.set_quota(settings.quota, document_memory_max).await;
             }
 
             // With a database, other relays take the new documents while this one stays above its memory.
-            let memory_used = self.documents.open.close_idle(Duration::from_secs(idle), memory_max).await;
+            let idle = Duration::from_secs(settings.config.document_idle_seconds);
+            let memory_used = self.documents.open.close_idle(idle, settings.documents_memory).await;
             gauge!("crdt_relay_documents_memory_bytes").set(memory_used as f64);
-            self.documents.repository.set_full(memory_used > memory_max);
+            self.documents.repository.set_full(memory_used > settings.documents_memory);
             self.documents.save_rooms().await;
 
             // Drop the counters of clients that are gone. If a reload has given a lone relay peers, tell its documents.

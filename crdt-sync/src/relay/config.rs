@@ -43,7 +43,6 @@ pub(crate) use self::tokens::Tokens;
 pub use self::versions::{Audience, RelayVersions};
 pub(crate) use self::webhook::RelayWebhook;
 use crate::primitives::Voters;
-use crate::relay::base::memory_limit::MemoryLimit;
 
 /// The configuration of a relay, usually read from a TOML file. Every setting has a default. `RELAY.md` in this crate's
 /// folder explains all settings to operators.
@@ -95,9 +94,9 @@ pub struct RelayConfig {
     /// and pages of its own computer.
     pub others: Option<bool>,
     /// Whether a name in `documents` that ends with `*` stands for all names that begin like it.
-    /// Default: false. A table with `*` in its name then gets a warning, and is refused if it seems to guard documents that are
-    /// open. To accept it as one document's name, write `wildcards = false` in the text that you [parse](Self::parse).
-    pub wildcards: bool,
+    /// By default it does not. A table with `*` in its name then gets a warning, and is refused if it seems to guard
+    /// documents that are open. An explicit `false` accepts it as the name of one document.
+    pub wildcards: Option<bool>,
     /// The HTTP API and the status page. Default: off.
     pub api: Option<RelayApi>,
     /// Past versions of documents. Default: none are kept.
@@ -141,11 +140,11 @@ pub struct RelayConfig {
     /// it. Default: the smallest of the machine's memory, the process's `ulimit`s, and the limits of its cgroup and of those above.
     /// That is known only on Linux; elsewhere there is no limit.
     ///
-    /// In a text that you [parse](Self::parse), it also sets the defaults of `documents_memory_bytes` and `document_bytes_max`.
+    /// The defaults of `documents_memory_bytes`, `requests_memory_bytes` and `document_bytes_max` follow from it.
     pub memory_bytes: Option<u64>,
     /// While the open documents take more memory than this, by an estimate, those without clients are closed early. Then
     /// those with clients [sleep](Self::document_sleep_ms) early. Default: 512 MiB, or less if the process has under 2 GiB.
-    pub documents_memory_bytes: u64,
+    pub documents_memory_bytes: Option<u64>,
     /// The memory that requests, syncs and the work on versions may take together, by an estimate. Beyond it, a sync waits,
     /// and a request is refused after two seconds. Default: a quarter of the memory that the process may have, up to 1 GiB. That is
     /// known only on Linux; elsewhere it is 256 MiB.
@@ -162,7 +161,7 @@ pub struct RelayConfig {
     pub document_sockets_max: usize,
     /// The [quota](crate::sans_io::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB,
     /// or less if the process has under 2 GiB.
-    pub document_bytes_max: u64,
+    pub document_bytes_max: Option<u64>,
     #[serde(skip)]
     pub(crate) source: Source,
 }
@@ -171,15 +170,12 @@ pub struct RelayConfig {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) has_file: bool,
-    /// Whether `wildcards` was written out, and is not just the default.
-    pub(crate) sets_wildcards: bool,
     /// Warnings about environment variables that may not do what was meant.
     pub(crate) warnings: Vec<String>,
 }
 
 impl Default for RelayConfig {
     fn default() -> Self {
-        let memory = MemoryLimit::detect();
         Self {
             address: SocketAddr::from(([127, 0, 0, 1], 8787)),
             status: None,
@@ -194,7 +190,7 @@ impl Default for RelayConfig {
             tls: None,
             documents: BTreeMap::new(),
             others: None,
-            wildcards: false,
+            wildcards: None,
             api: None,
             versions: None,
             webhook: None,
@@ -212,13 +208,13 @@ impl Default for RelayConfig {
             documents_max: 10_000,
             documents_open_max: 16_384,
             memory_bytes: None,
-            documents_memory_bytes: memory.documents(),
+            documents_memory_bytes: None,
             requests_memory_bytes: None,
             document_idle_seconds: 60,
             document_sleep_ms: 10_000,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
-            document_bytes_max: memory.quota(),
+            document_bytes_max: None,
             source: Source::default(),
         }
     }

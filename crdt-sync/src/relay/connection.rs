@@ -452,7 +452,7 @@ impl Connections {
         // The replica enforces the access: it limits what it accepts on this link, and which ids the client may use.
         let place = Arc::clone(place);
         let trusts_writers = connection.trusts_writers;
-        let quota = self.settings.borrow().config.document_bytes_max;
+        let quota = self.settings.borrow().quota;
         let may_rest = connection.may_rest;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);

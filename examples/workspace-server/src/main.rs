@@ -57,7 +57,7 @@ async fn serve(arguments: &[String]) -> Result<(), Box<dyn Error>> {
 /// Opens the documents to whoever knows the name of the workspace, which is the token, and keeps their history.
 fn relay_config(data: &Path, name: &str) -> RelayConfig {
     let mut relay = RelayConfig::default();
-    (relay.data, relay.others, relay.wildcards) = (data.join("relay"), Some(false), true);
+    (relay.data, relay.others, relay.wildcards) = (data.join("relay"), Some(false), Some(true));
     relay.documents.entry(format!("{PREFIX}*")).or_default().tokens.push(name.to_owned());
     // As in the workspace's `relay.toml`.
     let mut versions = RelayVersions::default();

@@ -11,6 +11,10 @@ use crate::relay::config::RelayConfig;
 pub(crate) struct Settings {
     pub(crate) config: RelayConfig,
     pub(crate) rules: Rules,
+    /// [`RelayConfig::quota`], as it was when the configuration was loaded.
+    pub(crate) quota: u64,
+    /// [`RelayConfig::documents_memory`], as it was when the configuration was loaded.
+    pub(crate) documents_memory: u64,
 }
 
 pub(crate) type CurrentSettings = watch::Receiver<Arc<Settings>>;

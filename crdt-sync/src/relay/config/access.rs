@@ -73,12 +73,19 @@ pub struct RelayHook {
 }
 
 impl RelayConfig {
+    /// Returns true if a `*` at the end of a name in `documents` is a wildcard.
+    pub(super) fn has_wildcards(&self) -> bool {
+        self.wildcards == Some(true)
+    }
+
+    /// Returns the part before the `*`, if `name` is a wildcard.
+    pub(super) fn prefix_of<'n>(&self, name: &'n str) -> Option<&'n str> {
+        if self.has_wildcards() { name.strip_suffix('*') } else { None }
+    }
+
     /// Lists the tables of `documents` whose name is a wildcard, each with the prefix before its `*`.
     pub(crate) fn prefixes(&self) -> impl Iterator<Item = (&str, &DocumentAccess)> {
-        self.documents
-            .iter()
-            .filter(|_| self.wildcards)
-            .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
+        self.documents.iter().filter_map(|(name, access)| Some((self.prefix_of(name)?, access)))
     }
 
     /// Returns true if any setting grants or restricts access to documents.

@@ -28,7 +28,7 @@ impl RelayConfig {
             limits.sockets_max == 0 || limits.documents_max == 0 || rates.contains(&0)
         };
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
-        if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(has_zero) {
+        if totals.contains(&0) || self.document_bytes_max == Some(0) || clients.iter().any(has_zero) {
             return refuse("a limit must not be 0: raise it, or remove it to get the default".to_owned());
         }
 

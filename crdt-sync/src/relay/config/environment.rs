@@ -125,8 +125,7 @@ impl Variables {
     /// `text` is the source of those settings. It is only parsed again to give an error its line number.
     fn apply_over(&self, mut settings: Table, text: &str) -> Result<RelayConfig, RelayConfigError> {
         merge(&mut settings, self.settings.clone());
-        let sets_wildcards = settings.contains_key("wildcards");
-        let mut config = RelayConfig::deserialize(AnySpelling(Value::Table(settings.clone()))).map_err(|error| {
+        RelayConfig::deserialize(AnySpelling(Value::Table(settings))).map_err(|error| {
             match RelayConfig::parse(text) {
                 // If the file alone has the same mistake, report that error, as it names the line.
                 Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
@@ -135,11 +134,7 @@ impl Variables {
                     RelayConfigError::Text(format!("with the variables {PREFIX}*: {why}"))
                 }
             }
-        })?;
-
-        config.source.sets_wildcards = sets_wildcards;
-        config.derive_memory_defaults(&settings);
-        Ok(config)
+        })
     }
 }
 

@@ -15,14 +15,11 @@ impl RelayConfig {
     /// values, because they may be secret tokens.
     pub fn parse(text: &str) -> Result<Self, RelayConfigError> {
         let parsed = toml::Deserializer::parse(text).and_then(|from| Self::deserialize(spelling::AnySpelling(from)));
-        let mut config = parsed.map_err(|error| {
+        parsed.map_err(|error| {
             let line = error.span().map(|span| 1 + text[..span.start.min(text.len())].matches('\n').count());
             let place = line.map_or(String::new(), |line| format!("line {line}: "));
             RelayConfigError::Text(place + &without_value(error.message()))
-        })?;
-        config.source.sets_wildcards = text.parse().is_ok_and(|table: toml::Table| table.contains_key("wildcards"));
-        config.derive_memory_defaults(&text.parse().unwrap_or_default());
-        Ok(config)
+        })
     }
 
     /// Reads a configuration file. Paths in it are relative to its folder.

@@ -97,7 +97,7 @@ fn setting_with_token(config: &RelayConfig, is_such: fn(&str) -> bool) -> Option
 
 /// Describes a use of `*` in document names that can't work, or that leaves documents open which seem protected.
 fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
-    if config.wildcards && config.engine.is_some() {
+    if config.has_wildcards() && config.engine.is_some() {
         return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
     }
 
@@ -120,10 +120,10 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
 /// Lists the names in `documents` in which `*` is an ordinary character, and so may be mistaken for a wildcard. Lists
 /// none if an explicit `wildcards = false` says that this is meant.
 fn literal_patterns(config: &RelayConfig) -> impl Iterator<Item = &str> {
-    let is_meant = config.source.sets_wildcards && !config.wildcards;
+    let is_meant = config.wildcards == Some(false);
 
     // A final `*` is a real wildcard if `wildcards` is on. Every other `*` is literal.
-    let is_literal = |name: &str| name.strip_suffix('*').filter(|_| config.wildcards).unwrap_or(name).contains('*');
+    let is_literal = |name: &str| config.prefix_of(name).unwrap_or(name).contains('*');
     config.documents.keys().map(String::as_str).filter(move |name| !is_meant && is_literal(name))
 }
 
@@ -212,7 +212,7 @@ pub(crate) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&
     }
 
     // A wildcard protects documents that are not listed by name. That is lost even if its table stays.
-    let is_unlisted = |name: &str| old.wildcards && name.ends_with('*') || !new.documents.contains_key(name);
+    let is_unlisted = |name: &str| old.prefix_of(name).is_some() || !new.documents.contains_key(name);
     old.documents.iter().find(|(name, access)| !access.open && is_unlisted(name)).map(|(name, _)| name)
 }
 
@@ -222,4 +222,26 @@ fn is_url(address: &str) -> bool {
 
 fn is_host_and_port(address: &str) -> bool {
     address.parse().is_ok_and(|parsed: Authority| !parsed.host().is_empty() && parsed.port().is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_star_that_guards_nothing_is_refused_in_rust_as_in_a_text_unless_it_is_meant() {
+        let token = "7c1e5a9d3b8f4026c7e1";
+        let cases =
+            [("", None, false), ("wildcards = false", Some(false), true), ("wildcards = true", Some(true), false)];
+        for (line, wildcards, is_valid) in cases {
+            let text = format!("others = true\n{line}\n[documents.'team/*']\ntokens = '{token}'");
+            let parsed = RelayConfig::parse(&text).unwrap();
+            let mut built = RelayConfig { others: Some(true), wildcards, ..RelayConfig::default() };
+            built.documents.entry("team/*".to_owned()).or_default().tokens.push(token.to_owned());
+
+            assert_eq!(built.check().is_ok(), is_valid, "{line:?}");
+            assert_eq!(first_mistake(&built), first_mistake(&parsed));
+            assert_eq!(warnings(&built), warnings(&parsed));
+        }
+    }
 }

@@ -240,7 +240,7 @@ impl Api {
         // The document may have been closed and opened again since it was entered. The keys are then those of the new
         // opening, which does no harm, as the closed node takes no edit.
         let keys = self.documents.repository.metadata.keys(id).ok_or(NodeError::Closed)?;
-        let quota = self.settings.borrow().config.document_bytes_max;
+        let quota = self.settings.borrow().quota;
         Ok(Write { quota, key, keys, condition: Condition::default(), majority, within })
     }
 

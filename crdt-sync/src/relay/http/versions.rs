@@ -174,7 +174,7 @@ impl Api {
         let decode = move || State::decode_within(&STANDARD.decode(state).ok()?, own_limits()).ok();
         let state = self.documents.versions.threads.run(decode).await.ok().flatten();
 
-        let quota = self.settings.borrow().config.document_bytes_max;
+        let quota = self.settings.borrow().quota;
         let guest = self.enter_document(document, LogNeed::End, LOG_WITHIN).await?;
         let once = self.once(document, key)?;
 
