@@ -16,10 +16,10 @@
 //! client receives all edits, and the relay accepts none of its own. Only other relays and those with a token of
 //! [`servers`](RelayConfig::servers) may vote.
 //!
-//! **Several relays.** Relays with one PostgreSQL database are one service ([`RelayPostgres`]).
+//! **Several relays.** Relays with one PostgreSQL database are one service ([`postgres`](RelayConfig::postgres)).
 //! Without it, relays can name each other as peers. While a client is in a document, its relay links the document
 //! with the same document at each peer. So it does not matter which of them a client connects to. Relays can also be the
-//! [`Voters`](crate::Voters) of their documents. Many relays can share documents through NATS instead ([`RelayEngine`]).
+//! [`Voters`](crate::Voters) of their documents. Many relays can share documents through NATS instead ([`engine`](RelayConfig::engine)).
 //!
 //! **Presence.** The relay forwards presence messages (`Gossip` frames, such as a user's name and cursor) to all
 //! clients of the same document. It keeps the last one of each client in memory for newcomers, at most 64 KiB for

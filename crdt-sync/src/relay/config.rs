@@ -65,6 +65,23 @@ use crate::primitives::Voters;
 /// // Everybody can read these two tokens here. Make your own with `openssl rand -hex 32`.
 /// assert!(config.unwrap().check().is_err_and(|error| error.to_string().contains("example from the manual")));
 /// ```
+///
+/// A program can also set the fields, of the default or of a parsed configuration. They have the names and defaults of
+/// the file's settings, also within its tables. A table that is off by default, such as `[postgres]`, `[tls]`, `[hook]`
+/// or `[[peers]]`, comes from a text. Only [`RelayApi`] and [`RelayVersions`] can be built in Rust, too.
+///
+/// ```
+/// use crdt_sync::relay::{RelayApi, RelayConfig};
+///
+/// # let token = "7c1e5a9d3b8f4026c7e1".to_owned();
+/// let mut config = RelayConfig::parse("[hook]\nurl = 'https://app.example/access'")?;
+/// config.data = "/var/lib/crdt-relay".into();
+/// config.api = Some(RelayApi::default());
+/// config.limits.address.sockets_max = 64;
+/// config.documents.entry("board-1".to_owned()).or_default().tokens.push(token);
+/// config.check()?;
+/// # Ok::<(), crdt_sync::relay::RelayConfigError>(())
+/// ```
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
