@@ -134,7 +134,9 @@ impl Loaded {
     fn read(config: RelayConfig) -> Result<Self, RelayConfigError> {
         config.check()?;
         validation::check_key_files(&config)?;
-        validation::warnings(&config).iter().for_each(|warning| warn!("{warning}"));
+        for warning in validation::warnings(&config) {
+            warn!("{warning}");
+        }
         cluster::peers::check_authorities(&config.peers)?;
 
         let read =
@@ -253,7 +255,10 @@ impl Relay {
     /// # Panics
     /// If it is called outside a tokio runtime.
     pub fn serve(self: &Arc<Self>, listener: TcpListener) -> Service {
-        listener.local_addr().into_iter().for_each(|listens| self.documents.repository.advertise(listens));
+        if let Ok(address) = listener.local_addr() {
+            self.documents.repository.advertise(address);
+        }
+
         let relay = Arc::clone(self);
         let cluster = Service::spawn(Arc::clone(self).close_if_replaced(self.cluster.join()));
         Service::spawn(async move {

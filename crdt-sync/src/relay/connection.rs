@@ -204,7 +204,7 @@ impl Connections {
 
                 // A relay whose id as a voter was taken over by another one must not take part any more. Its `seats`
                 // say which of those replacements it knows of.
-                let seats = caller.asked.seats.as_deref().filter(|_| connection.pass.is_relay);
+                let seats = if connection.pass.is_relay { caller.asked.seats.as_deref() } else { None };
                 if let Some(seats) = seats
                     && !Box::pin(self.cluster.peers.progress.admits(seats)).await
                 {

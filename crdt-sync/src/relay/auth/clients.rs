@@ -359,7 +359,9 @@ impl Drop for ConnectionPermit {
         self.keep();
         self.share.clients.table.update(|table| {
             table.connections -= 1;
-            if let Some(used) = table.uses.get_mut(&self.share.who).filter(|_| self.refused.is_some()) {
+            if self.refused.is_some()
+                && let Some(used) = table.uses.get_mut(&self.share.who)
+            {
                 used.refusals -= 1;
             }
         });

@@ -63,7 +63,9 @@ fn keep_usable(keys: impl Iterator<Item = Result<Key, String>>) -> Result<Vec<Ke
     if keys.is_empty() {
         return problems.pop().map_or(Ok(keys), Err);
     }
-    problems.iter().for_each(|why| warn!(why, "a key for signed tokens is left out"));
+    for why in &problems {
+        warn!(why, "a key for signed tokens is left out");
+    }
     Ok(keys)
 }
 

@@ -135,7 +135,7 @@ impl Ledger {
         let target = self.max.checked_sub(work.saturating_add(more));
         let fits = target.is_some_and(|target| self.resident_with_headroom() <= target);
         // Without a target, only the end of other work can help.
-        if let Some(target) = target.filter(|_| !fits) {
+        if !fits && let Some(target) = target {
             self.target = Some(self.target.map_or(target, |other| other.min(target)));
             self.has_target.notify_one();
         }

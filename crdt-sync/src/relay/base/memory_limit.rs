@@ -93,7 +93,7 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
             // A line is `ID:CONTROLLERS:PATH`. That of version 2 names no controllers.
             let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
             let is_meant = if is_unified { controllers.is_empty() } else { has_memory(controllers) };
-            Path::new(path).strip_prefix(root).ok().filter(|_| is_meant)
+            if is_meant { Path::new(path).strip_prefix(root).ok() } else { None }
         });
         // Above `memory.high`, the system slows a process down until it hardly runs.
         let names: &[&str] = if is_unified { &["memory.max", "memory.high"] } else { &["memory.limit_in_bytes"] };

@@ -61,7 +61,9 @@ pub(crate) fn register() {
     ];
 
     for (name, label, values) in labelled {
-        values.split(' ').for_each(|value| counter!(name, label => value).increment(0));
+        for value in values.split(' ') {
+            counter!(name, label => value).increment(0);
+        }
     }
 
     for name in [

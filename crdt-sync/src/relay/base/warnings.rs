@@ -22,14 +22,17 @@ impl Warnings {
     /// Raises the warning of a topic with `text`, or clears it with `None`. One that is raised again and again is
     /// logged once a minute.
     pub(crate) fn set(&self, topic: Topic, text: Option<String>) {
-        let to_log = self.0.update(|all| {
-            let logged = all.remove(&topic).map(|(_, at)| at).filter(|at| at.elapsed() < LOG_EVERY);
+        let Some(text) = text else {
+            self.0.update(|all| all.remove(&topic));
+            return;
+        };
 
-            // Without a text, `?` returns here and leaves the topic removed.
-            all.insert(topic, (text.clone()?, logged.unwrap_or_else(Instant::now)));
-            text.filter(|_| logged.is_none())
+        let is_due = self.0.update(|all| {
+            let logged = all.get(&topic).map(|(_, at)| *at).filter(|at| at.elapsed() < LOG_EVERY);
+            all.insert(topic, (text.clone(), logged.unwrap_or_else(Instant::now)));
+            logged.is_none()
         });
-        if let Some(text) = to_log {
+        if is_due {
             warn!("{text}");
         }
     }

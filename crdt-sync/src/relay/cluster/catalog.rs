@@ -78,7 +78,7 @@ impl State {
     pub(super) fn status(&self) -> Option<Status> {
         let store = self.membership.as_ref()?;
         Some(Status {
-            id: self.me.filter(|_| self.is_seated()),
+            id: if self.is_seated() { self.me } else { None },
             lists: store.lists,
             votes: self.votes_on_new(),
             seats: store.seats.clone(),

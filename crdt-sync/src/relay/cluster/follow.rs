@@ -96,7 +96,9 @@ impl Cluster {
             // `tell_seats` has the links with peers made again if the seats have changed.
             let (membership, is_replaced) = state.update(|state| (state.conclude(), state.is_replaced()));
             self.peers.progress.tell_seats();
-            if let Some(new) = membership.clone().filter(|_| state.read(|state| membership != state.written)) {
+            if let Some(new) = membership.clone()
+                && state.read(|state| membership != state.written)
+            {
                 match self.documents.repository.run(move |repository| Ok(new.write(repository.folder())?)).await {
                     Ok(()) => state.update(|state| state.written.clone_from(&membership)),
                     Err(error) => warn!(%error, "the relay could not store what it knows of its peers"),
@@ -253,11 +255,14 @@ impl Cluster {
                     state.note_listing(address, document, listing, is_lacking, needs_vote);
                 }
 
-                state.membership.iter_mut().for_each(|store| store.hear_of_seats(&status.seats));
+                if let Some(store) = &mut state.membership {
+                    store.hear_of_seats(&status.seats);
+                }
 
                 // The peer counts as a voter that was met only after its full listing, and if it has the same lists of
                 // voters. Under other lists, it may decide documents without this relay.
-                let id = status.id.filter(|_| is_listed && state.is(|store| store.lists == status.lists));
+                let is_met = is_listed && state.is(|store| store.lists == status.lists);
+                let id = if is_met { status.id } else { None };
                 if let Some(peer) = state.peers.get_mut(address) {
                     peer.contact = if is_listed { Contact::Listed } else { Contact::Listing };
                     peer.status = status;
@@ -287,7 +292,9 @@ impl State {
             task.name = task.name.take().or(listing.name);
             task.needs_vote |= needs_vote;
             task.needs_deletion |= listing.newest.is_none();
-            task.lacks.extend(listing.newest.filter(|_| is_lacking).map(|newest| (address.to_owned(), newest)));
+            if is_lacking {
+                task.lacks.extend(listing.newest.map(|newest| (address.to_owned(), newest)));
+            }
         }
     }
 

@@ -100,7 +100,10 @@ impl Cluster {
         let Some(health) = self.health().filter(|health| health.copies) else { return };
         gauge!("crdt_relay_complete").set(u8::from(health.is_complete));
         gauge!("crdt_relay_documents_missing").set(health.documents_missing as f64);
-        health.quorum.iter().for_each(|quorum| gauge!("crdt_relay_voters_voting").set(quorum.voting as f64));
+        if let Some(quorum) = &health.quorum {
+            gauge!("crdt_relay_voters_voting").set(quorum.voting as f64);
+        }
+
         if told.replace(health.is_complete) != Some(health.is_complete) {
             let documents = health.documents_missing;
             let peers = health.peers_unknown.join(" ");

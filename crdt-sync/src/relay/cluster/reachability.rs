@@ -110,7 +110,7 @@ impl Reachability {
 
     /// Returns the reason why this relay should get no clients, if it is isolated.
     pub(super) fn problem(&self) -> Option<String> {
-        self.verdict.read(|verdict| verdict.warning().filter(|_| *verdict == Verdict::Isolated))
+        self.verdict.read(|verdict| if *verdict == Verdict::Isolated { verdict.warning() } else { None })
     }
 }
 

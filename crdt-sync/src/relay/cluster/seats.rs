@@ -106,7 +106,10 @@ impl Progress {
     /// Whether a peer that has said this may enter a document.
     pub(crate) async fn admits(&self, peer: &Seats) -> bool {
         let admit = |state: &mut State| {
-            state.membership.iter_mut().for_each(|store| store.hear_of_seats(&peer.seats));
+            if let Some(store) = &mut state.membership {
+                store.hear_of_seats(&peer.seats);
+            }
+
             let mine = state.me.and_then(|me| peer.seats.get(&me)).copied().unwrap_or(0);
             (state.started.is_none() || state.is_seated())
                 && mine == state.seat_of(state.me)

@@ -219,7 +219,9 @@ impl Electorate {
                 }
 
                 // No client may use an id that is to get a vote later.
-                self.later.iter().flat_map(Voters::ids).for_each(|id| replica.reserve_id(*id));
+                for id in self.later.iter().flat_map(Voters::ids) {
+                    replica.reserve_id(*id);
+                }
             }
         })
     }

@@ -59,16 +59,18 @@ impl RelayConfig {
         }
 
         // With `servers`, the voters need not be relays.
-        for voters in self.voters_by_document().into_values().filter(|_| self.servers.is_empty()) {
-            let count = voters.ids().len();
-            if count == 1 {
-                return refuse(ONE_VOTER.to_owned());
-            }
-            if self.peers.len() + 1 < count {
-                return refuse(format!(
-                    "{count} relays vote, and [[peers]] lists {}: voters have to be linked with each other",
-                    self.peers.len()
-                ));
+        if self.servers.is_empty() {
+            for voters in self.voters_by_document().into_values() {
+                let count = voters.ids().len();
+                if count == 1 {
+                    return refuse(ONE_VOTER.to_owned());
+                }
+                if self.peers.len() + 1 < count {
+                    return refuse(format!(
+                        "{count} relays vote, and [[peers]] lists {}: voters have to be linked with each other",
+                        self.peers.len()
+                    ));
+                }
             }
         }
 

@@ -142,7 +142,7 @@ pub(super) async fn proxy_to_owner(
         trusts_writers: connection.trusts_writers,
         may_rest: connection.may_rest,
         user: pass.user.clone(),
-        token: connection.token.clone().filter(|_| pass.user.is_none()),
+        token: if pass.user.is_none() { connection.token.clone() } else { None },
     };
 
     metrics::counter!("crdt_relay_forwarded").increment(1);

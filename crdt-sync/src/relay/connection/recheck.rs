@@ -88,7 +88,7 @@ impl Connections {
         let mut until = connection.pass.until;
 
         // Only a pass that the hook has given (`asked`) is checked again by age.
-        let mut due = changes.age_max().filter(|_| connection.pass.asked);
+        let mut due = if connection.pass.asked { changes.age_max() } else { None };
         let mut not_found = 0;
         loop {
             let verdict = tokio::select! {
@@ -104,7 +104,7 @@ impl Connections {
                 // The client still has the same rights and the same user, so only the times change.
                 Ok(pass) if pass.continues(&connection.pass) => {
                     until = pass.until;
-                    due = changes.age_max().filter(|_| pass.asked);
+                    due = if pass.asked { changes.age_max() } else { None };
                 }
 
                 // The hook has given no verdict, so its last one holds until the retry.

@@ -157,7 +157,9 @@ impl Throttle for ClientThrottle<'_> {
     type Permit = Option<(Reservation, Option<OwnedSemaphorePermit>)>;
 
     fn link_up(&self, link: &Outgoing) {
-        self.backlog.iter().for_each(|backlog| link.observe(backlog.clone()));
+        if let Some(backlog) = &self.backlog {
+            link.observe(backlog.clone());
+        }
     }
 
     fn is_cheap(&self, frame: &[u8]) -> bool {

@@ -178,8 +178,11 @@ impl KeptDocument {
     /// If a relay has the document open, or the new file can't be written.
     pub fn rescue(&self) -> Result<Option<Rescued>, StorageError> {
         if let Some(file) = self.own_file() {
-            return RedbStorage::rescue(&file)
-                .inspect(|rescued| rescued.iter().for_each(|_| give_to_folder_owner(&file)));
+            let rescued = RedbStorage::rescue(&file)?;
+            if rescued.is_some() {
+                give_to_folder_owner(&file);
+            }
+            return Ok(rescued);
         }
 
         let mut rescued = None;

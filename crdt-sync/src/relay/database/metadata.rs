@@ -66,7 +66,11 @@ impl Metadata {
     /// Adds the waiting idempotency keys to `batches`. Returns what else goes into that write: the name of a new
     /// document, the webhook if its data has changed, and the mark for the engine.
     pub(crate) fn write(&mut self, batches: &mut [Batch], is_new: bool) -> WriteMetadata {
-        self.keys.update(|keys| batches.iter_mut().for_each(|batch| keys.write(batch)));
+        self.keys.update(|keys| {
+            for batch in &mut *batches {
+                keys.write(batch);
+            }
+        });
         if let Some(frontier) = batches.iter().rev().find_map(|batch| batch.frontier.as_ref()) {
             self.frontier.clone_from(frontier);
         }

@@ -114,9 +114,11 @@ impl Tenure {
     pub(crate) fn on_loss(&self, alarm: Alarm) {
         let late = self.backend.queue.update(|queue| {
             queue.alarms.insert(self.document, alarm);
-            queue.has_failed.then(|| queue.alarms.remove(&self.document))?
+            if queue.has_failed { queue.alarms.remove(&self.document) } else { None }
         });
-        late.into_iter().for_each(|alarm| alarm(StorageFault::Poisoned));
+        if let Some(alarm) = late {
+            alarm(StorageFault::Poisoned);
+        }
     }
 
     /// Checks that nobody has taken the document over by now, after all earlier changes.

@@ -89,7 +89,9 @@ impl Fallback {
         let Some(ended) = self.current.update(Option::take) else { return };
         info!("the store is opened for writing again");
         self.note_disruption();
-        ended.documents.update(Option::take).into_iter().flatten().for_each(|(_, close)| close(must_reopen()));
+        for (_, close) in ended.documents.update(Option::take).into_iter().flatten() {
+            close(must_reopen());
+        }
         ended.backend.close();
     }
 

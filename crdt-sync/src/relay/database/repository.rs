@@ -235,7 +235,9 @@ impl Repository {
     }
 
     pub(crate) fn close(&self) {
-        self.shared.iter().for_each(Leased::close);
+        if let Some(shared) = &self.shared {
+            shared.close();
+        }
         self.is_closed.store(true, Ordering::SeqCst);
         if let Some(backend) = self.backend.lock().unwrap_or_else(PoisonError::into_inner).take() {
             backend.close();
@@ -350,7 +352,10 @@ impl Repository {
             read_only = self.fallback.mark_document(&backend, document);
             DocumentStorage::lock(backend, document)
         })?;
-        let read_only = read_only.filter(|_| storage.is_some());
+        if storage.is_none() {
+            read_only = None;
+        }
+
         let metadata = self.metadata.open(document, name);
         let mut store = Store {
             storage,
@@ -530,7 +535,11 @@ impl disk::Store for Store {
     }
 
     fn compact_idle(&mut self) {
-        self.storage.iter_mut().filter(|_| self.read_only.is_none()).for_each(DocumentStorage::compact_idle);
+        if self.read_only.is_none()
+            && let Some(storage) = &mut self.storage
+        {
+            storage.compact_idle();
+        }
     }
 }
 
@@ -562,7 +571,11 @@ impl Storage for Store {
     }
 
     fn set_engine_cursor(&mut self, cursor: &[u8]) -> Result<(), StorageError> {
-        self.storage.iter_mut().filter(|_| self.read_only.is_none()).for_each(|storage| storage.set_cursor(cursor));
+        if self.read_only.is_none()
+            && let Some(storage) = &mut self.storage
+        {
+            storage.set_cursor(cursor);
+        }
         Ok(())
     }
 

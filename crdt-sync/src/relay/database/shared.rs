@@ -71,13 +71,17 @@ impl Repository {
 
     /// Tells the other relays whether this one lacks the memory for more documents.
     pub(crate) fn set_full(&self, is_full: bool) {
-        self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_full = is_full));
+        if let Some(database) = self.database() {
+            database.offer.update(|offer| offer.is_full = is_full);
+        }
     }
 
     /// Sets whether this relay declines new documents because the others can't reach it. While it does, documents
     /// without an owner go to other relays.
     pub(crate) fn set_withdrawn(&self, is_withdrawn: bool) {
-        self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_withdrawn = is_withdrawn));
+        if let Some(database) = self.database() {
+            database.offer.update(|offer| offer.is_withdrawn = is_withdrawn);
+        }
     }
 
     /// Tells all relays which of them this one can't reach, by their secrets.

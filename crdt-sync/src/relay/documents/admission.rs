@@ -265,10 +265,19 @@ fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageEr
     let mut staged = RowSizes::default();
     let mut take = |_: u64, bytes: &[u8]| -> Stored<()> {
         let batch = Entry::decode(bytes)?.batch;
-        batch.remove.iter().for_each(|dot| state.remove(*dot));
-        batch.put.into_iter().for_each(|(dot, row)| state.put(dot, row));
+        for dot in &batch.remove {
+            state.remove(*dot);
+        }
+        for (dot, row) in batch.put {
+            state.put(dot, row);
+        }
+
         match batch.stage {
-            Some(Stage::Put(rows)) => rows.into_iter().for_each(|(dot, row)| staged.put(dot, row)),
+            Some(Stage::Put(rows)) => {
+                for (dot, row) in rows {
+                    staged.put(dot, row);
+                }
+            }
             Some(Stage::Clear) => staged = RowSizes::default(),
             None => {}
         }

@@ -445,7 +445,9 @@ impl OpenDocuments {
     pub(super) fn sleep_after(&self, ms: u64) {
         if self.0.sleep_after.swap(ms, Ordering::Relaxed) != ms {
             // The open documents have planned their sleep by the old value.
-            self.sample(ScopeId::from_bytes([0; 16]), usize::MAX).iter().for_each(Driver::plan_sleep);
+            for node in self.sample(ScopeId::from_bytes([0; 16]), usize::MAX) {
+                node.plan_sleep();
+            }
         }
     }
 
@@ -530,14 +532,19 @@ impl OpenDocuments {
                 continue;
             };
 
-            locked.iter_mut().for_each(|opened| opened.unlink_if_idle(idle));
-            let stays = locked.as_mut().is_some_and(|opened| !opened.should_close(idle));
-            let Some(opened) = locked.as_mut().filter(|_| stays) else {
-                locked.iter_mut().for_each(|opened| opened.weight.set(0));
+            let Some(opened) = locked.as_mut() else {
                 self.0.dirty.mark(document);
                 to_close.push(document);
                 continue;
             };
+
+            opened.unlink_if_idle(idle);
+            if opened.should_close(idle) {
+                opened.weight.set(0);
+                self.0.dirty.mark(document);
+                to_close.push(document);
+                continue;
+            }
 
             // The document stays open. Update its size, and save a version if one is due.
             let is_weighed = opened.statistics.refresh(&opened.node);
@@ -551,7 +558,11 @@ impl OpenDocuments {
 
             let weight = opened.statistics.known().weight();
             opened.weight.set(weight);
-            unused.extend(opened.left.filter(|_| !opened.has_unsent()).map(|since| (since, document, weight)));
+            if let Some(since) = opened.left
+                && !opened.has_unsent()
+            {
+                unused.push((since, document, weight));
+            }
         }
 
         // While memory is short, also close unused documents whose time is not up, the longest unused first.
@@ -712,7 +723,9 @@ impl Table {
 
         let Some(room) = self.room().await else {
             // An earlier lack of memory is not the reason for this refusal.
-            self.admission.get().iter().for_each(|admission| admission.forget_refusal(scope));
+            if let Some(admission) = self.admission.get() {
+                admission.forget_refusal(scope);
+            }
             return Ok(None);
         };
 

@@ -141,7 +141,7 @@ impl Presence {
             content,
             // A client that sends the mark for answers at all leaves the even numbers to the relay.
             skips_even_numbers: note.is_answer.is_some(),
-            link: own_link.filter(|_| !is_direct).or(Some(from)),
+            link: Some(if is_direct { from } else { own_link.unwrap_or(from) }),
             is_direct: is_direct || own_link.is_some(),
             is_paused: known.is_some_and(|run| run.is_paused),
             heard: now,

@@ -65,8 +65,12 @@ impl Known {
     /// short, the documents that have been idle longest sleep first. Returns `None` while it sleeps, or is being
     /// weighed.
     pub(crate) fn idle_since_and_freeable(&self) -> Option<(Instant, u64)> {
+        if self.asleep_bytes.is_some() {
+            return None;
+        }
+
         // A weighing follows each change, so the end of the pause after it stands in for the time of that change.
-        let (_, pause_ends) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
+        let (_, pause_ends) = self.weighed?;
         Some((pause_ends, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
     }
 }

@@ -106,11 +106,15 @@ impl Condition {
 
 /// Refuses a write with a condition that nobody would evaluate.
 pub(super) fn refuse_unsupported(headers: &HeaderMap, has_tag: bool) -> Result<(), Reply> {
-    let of_tags = ["if-match", "if-none-match"].into_iter().filter(|_| !has_tag);
+    let of_tags: &[&str] = if has_tag { &[] } else { &["if-match", "if-none-match"] };
     // `If-Match` replaces it.
     let is_replaced = |name: &str| name == "if-unmodified-since" && headers.contains_key("if-match");
-    let found = of_tags.chain(UNSUPPORTED).find(|name| headers.contains_key(*name) && !is_replaced(name));
-    found.map_or(Ok(()), |name| Err(Reply::bad(format_args!("this request cannot evaluate the header `{name}`"))))
+    let found =
+        of_tags.iter().copied().chain(UNSUPPORTED).find(|name| headers.contains_key(*name) && !is_replaced(name));
+    match found {
+        Some(name) => Err(Reply::bad(format_args!("this request cannot evaluate the header `{name}`"))),
+        None => Ok(()),
+    }
 }
 
 pub(super) fn failed() -> Reply {

@@ -434,7 +434,11 @@ impl Write {
                 // The caller has no replica, so it edits under a spare or a fresh id. The key is stored with the dot
                 // (the id) of that edit.
                 match replica.edit_as_guest(fresh_id(), now, |root| edit(root, stamp))? {
-                    Ok(dot) => self.key.into_iter().for_each(|new| self.keys.update(|all| all.add(Some(dot), new))),
+                    Ok(dot) => {
+                        if let Some(key) = self.key {
+                            self.keys.update(|all| all.add(Some(dot), key));
+                        }
+                    }
                     Err(refusal) => return Ok(Err(refusal)),
                 }
             }

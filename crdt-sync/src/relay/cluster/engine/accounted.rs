@@ -30,7 +30,10 @@ impl<E> Accounted<E> {
     /// Waits until the document may grow and the account has memory to merge a page of `bytes`. Dropping the result
     /// charges that memory to the document. Returns `None` for an empty page, or if the document is in no account.
     async fn reserve_for_page(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
-        let budget = self.charge.budget().filter(|_| bytes > 0)?;
+        if bytes == 0 {
+            return None;
+        }
+        let budget = self.charge.budget()?;
 
         // Edits from the log count as those of another server. No quota applies to them, and they wait only while the
         // document is near the size at which it could no longer be loaded.

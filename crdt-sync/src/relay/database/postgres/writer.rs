@@ -124,7 +124,10 @@ impl Queue {
 
     /// Gives up the documents that nothing needs. It runs between flushes, when no answer is on its way that could pin one again.
     fn sweep(&mut self) {
-        self.jobs.iter().for_each(|job| _ = self.unpinned.remove(&job.document));
+        for job in &self.jobs {
+            self.unpinned.remove(&job.document);
+        }
+
         for document in std::mem::take(&mut self.unpinned) {
             if self.owned.get(&document).is_some_and(|pin| Arc::strong_count(pin) == 1) {
                 self.owned.remove(&document);
@@ -182,13 +185,19 @@ pub(super) fn apply(pool: &Pool, queue: &Watch<Queue>, lease: &Lease, mut jobs: 
         Err(Unwritten::InDoubt(fault)) => Err(fault),
         Err(Unwritten::Refused(fault) | Unwritten::Settled(fault)) => {
             reopen(queue, jobs.iter().map(|job| job.document).collect(), &fault);
-            jobs.into_iter().for_each(|job| (job.done)(Err(copy(&fault))));
+            for job in jobs {
+                (job.done)(Err(copy(&fault)));
+            }
             return std::thread::sleep(PAUSE_AFTER_FAILURE);
         }
     };
 
     match outcomes {
-        Ok(outcomes) => jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| (job.done)(Ok(outcome))),
+        Ok(outcomes) => {
+            for (job, outcome) in jobs.into_iter().zip(outcomes) {
+                (job.done)(Ok(outcome));
+            }
+        }
         Err(fault) => return fail(queue, jobs, &fault),
     }
     metrics::counter!("crdt_relay_flushes").increment(1);
@@ -212,7 +221,9 @@ pub(super) fn reopen(queue: &Watch<Queue>, documents: BTreeSet<ScopeId>, error: 
         }
         Vec::from_iter(documents.iter().filter_map(|document| queue.alarms.remove(document)))
     });
-    alarms.into_iter().for_each(|alarm| alarm(copy(error)));
+    for alarm in alarms {
+        alarm(copy(error));
+    }
 }
 
 /// Gives up the lease: closes the queue, fails `jobs` and all waiting ones with `error`, and alarms every open
@@ -225,8 +236,12 @@ pub(super) fn fail(queue: &Watch<Queue>, mut jobs: Vec<Job>, error: &StorageFaul
         jobs.extend(queue.jobs.drain(..));
         std::mem::take(&mut queue.alarms)
     });
-    alarms.into_values().for_each(|alarm| alarm(copy(error)));
-    jobs.into_iter().for_each(|job| (job.done)(Err(copy(error))));
+    for alarm in alarms.into_values() {
+        alarm(copy(error));
+    }
+    for job in jobs {
+        (job.done)(Err(copy(error)));
+    }
 }
 
 /// Sends `jobs` in one call of `crdt_flush`, and returns a row for each. Each parameter is an array with one element

@@ -80,10 +80,10 @@ impl Loader {
     pub(crate) async fn wake(&self) -> Result<Option<Awake>, NodeError> {
         let core = self.core.upgrade().ok_or(NodeError::Closed)?;
         let _awake = core.hold_awake();
-        match self.admission.as_ref().filter(|_| core.is_asleep()) {
+        match &self.admission {
             // Box this large future, or the future of every connection would have to keep room for it.
-            Some(admission) => Box::pin(self.admit_and_wake(&core, admission)).await,
-            None => core.keep_awake().await.map(Some),
+            Some(admission) if core.is_asleep() => Box::pin(self.admit_and_wake(&core, admission)).await,
+            _ => core.keep_awake().await.map(Some),
         }
     }
 

@@ -332,7 +332,9 @@ impl VersionStore {
             .collect();
 
         if !expired.is_empty() {
-            expired.into_iter().for_each(|id| _ = saved.remove(id));
+            for id in expired {
+                _ = saved.remove(id);
+            }
             self.write(&saved)?;
         }
         Ok(saved)
