@@ -1,10 +1,16 @@
-// Pages of the last release edit tuples of JSON with today's. `RELEASE_CHECKOUT` is a checkout in which its package is built.
+// Pages of the last release edit tuples of JSON and rich texts with today's.
+// `RELEASE_CHECKOUT` is a checkout in which its package is built.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { nodeOf } from "crdt-wasm/prosemirror-rich";
+import { build } from "esbuild";
+
 import { chance } from "../chance.mjs";
 import { loadCheckout, meet, stateOf } from "../releases/checkout.mjs";
+import { author, check, schema } from "../rich/author.mjs";
+import { eachSeed, editor, holding, replica } from "../rich/editor.mjs";
 
 const { RELEASE, RELEASE_CHECKOUT } = process.env;
 assert.ok(RELEASE && RELEASE_CHECKOUT, "set RELEASE and RELEASE_CHECKOUT");
@@ -83,4 +89,33 @@ test(`two sizes that pages of ${RELEASE} have merged keep their four numbers`, (
   for (const doc of docs) doc.root.data.setIn(["size"], [800, 600]);
   meet(...docs);
   assert.deepEqual(open(today, "json", stateOf(docs[0])).snapshot().data, { size: [800, 600, 800, 600] });
+});
+
+const spelled = (node) => (node.isText ? node.text : `${node.type.name}${JSON.stringify(node.attrs)}(${node.children.map(spelled).join("")})`);
+
+test(`an editor of ${RELEASE} and two of today show one document if they take turns, and else the same text`, async () => {
+  // From here, the release finds today's ProseMirror.
+  const resolveDir = join(old.folder, "dist");
+  const outfile = join(import.meta.dirname, "../../node_modules/.cache/release-rich.mjs");
+  await build({ stdin: { contents: 'export * from "./index.js"; export * from "./prosemirror-rich.js";', resolveDir }, bundle: true, packages: "external", format: "esm", outfile });
+  const bundled = await import(outfile);
+  await eachSeed(50, async (seed) => {
+    const { write, edit, pick, int } = author(seed);
+    const base = holding(9, write());
+    const older = bundled.createDoc({ schema: { body: bundled.t.richText() }, documentId: "rich", initial: stateOf(base) });
+    const views = await Promise.all([editor(older, schema, [], bundled.richCollab), ...[1, 2].map((id) => editor(replica(id, base), schema))]);
+    const sync = () => [1, 2, 1].forEach((at) => meet(older, views[at].doc));
+    for (let round = 0; round < 30; round++) {
+      const view = pick(views);
+      const { name, tr } = edit(view.state.doc);
+      await view.dispatch(tr);
+      if (round >= 20 && int(2)) continue;
+      sync();
+      for (const shown of [...views.map(({ state }) => state.doc), nodeOf(replica(8, older).root.body, schema)]) {
+        check(shown);
+        if (round < 20) assert.equal(spelled(shown), spelled(tr.doc), `${name} in editor ${views.indexOf(view)}\n${tr.before}\n${tr.doc}\n${shown}`);
+        else assert.equal(shown.textContent, view.state.doc.textContent);
+      }
+    }
+  });
 });
