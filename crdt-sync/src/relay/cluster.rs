@@ -10,9 +10,8 @@
 //! document at another voter. So once it has the catalogs of all of them, it votes at once on documents that none has listed. On
 //! the listed ones it recovers its vote in the background. The store remembers that until it may have gone back in time.
 //!
-//! *Peers* are the configured relays that have a store of their own, and a peer's *catalog* lists its documents.
-//! *Voters* decide the commits of a document by majority. The *engine* is the optional NATS server through which relays
-//! exchange edits. A *lone* relay has neither peers nor an engine.
+//! *Peers* are the configured relays that have a store of their own. The *engine* is the optional NATS server through
+//! which relays exchange edits. A *lone* relay has neither.
 
 mod abstention;
 pub(crate) mod catalog;

@@ -6,11 +6,6 @@
 //! - The access rules turn that into a [`Pass`], and the connection is counted against the client's limits.
 //! - If another relay owns the document, the connection is forwarded to it.
 //! - Otherwise it enters the document here, and exchanges frames with its replica until either side ends.
-//!
-//! A [`CloseReason`] is what the client is told in the close frame.
-//!
-//! A *permit* counts a connection against the limits on connections, and lets a newcomer evict it while it has named no
-//! document. A `Place` counts a client against the limit of one document. A `Guest` keeps that document open.
 
 mod channels;
 mod forward;

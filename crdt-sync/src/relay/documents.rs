@@ -1,8 +1,7 @@
 //! The documents of a relay: opening and closing them, who is in them, their versions, their deletion, and webhooks.
 //!
-//! A document's *room* counts its clients, each of which holds a `Place`. It also caches the document's *claims*: its
-//! name, and which user owns which replica id. The `Budget` is the account of the relay's memory, and the
-//! `Admission` reserves from it before a document is loaded.
+//! Each client holds a `Place` in its document's room. The `Admission` reserves from the `Budget` before a document is
+//! loaded.
 
 mod admission;
 pub(crate) mod charge;

@@ -1,7 +1,6 @@
 //! Accepts connections. Each speaks HTTP until it asks for a WebSocket.
 //!
-//! A connection holds a *permit*, its place among the relay's limits on sockets. One that is still silent may be
-//! *evicted* from it.
+//! A connection holds a [`ConnectionPermit`], which a newcomer may take while the connection is still silent.
 
 use std::io;
 use std::net::IpAddr;

@@ -1,10 +1,10 @@
 //! Who may do what: by the tokens that are listed, by signed ones, and by asking the application's own server.
 //!
-//! The [`Rules`] turn a [`Question`] (a document, a token and an address) into a [`Pass`] or a refusal. The *hook* is
-//! the application's endpoint, and is asked only if the configuration does not admit the client by itself.
+//! The [`Rules`] turn a [`Question`] (a document, a token and an address) into a [`Pass`] or a refusal. The hook is
+//! asked only if the configuration does not admit the client by itself.
 //!
-//! A *table* is a section `[documents.NAME]` of the configuration, with the tokens of that document. A *wildcard table*
-//! has a name that ends with `*`, and holds for all documents with that prefix.
+//! The listed tokens come from the tables `[documents.NAME]`. With `wildcards`, one whose name ends with `*` holds for
+//! all documents with that prefix.
 
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};

@@ -1,4 +1,4 @@
-//! The idempotency keys of the patches that a document has taken.
+//! The idempotency keys of the patches that a document has taken. They let an HTTP client repeat a patch safely.
 //!
 //! A key is stored in the batch that has its edit, so a crash keeps both or neither. The replicas of a relay have no change
 //! feed, so idempotency keys use its rows:
@@ -6,9 +6,6 @@
 //! ```text
 //! row := hash of the key (16 bytes) · hash of the patch (16) · seconds since 1970 (8, the lowest first)
 //! ```
-//!
-//! A *patch* is an edit that comes by HTTP, and its key lets a client repeat it safely. A *batch* is one atomic write
-//! to the store, and a *dot* is the id of an edit.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

@@ -1,6 +1,4 @@
 //! The memory that the process may have, and the defaults that follow from it.
-//!
-//! The *account* is the part of that memory which documents and requests may use; `budget.rs` manages it.
 
 use std::path::Path;
 

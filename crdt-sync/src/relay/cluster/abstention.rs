@@ -3,9 +3,7 @@
 //! A store never takes over the commits of another one by itself. An empty data folder does not show whether the other store is
 //! lost or still running, and two stores that vote could confirm different outcomes.
 //!
-//! A *voter* decides the commits of a document. Without a list of voters, a store may vote *alone*. Its `Mandate`
-//! says on which documents: those that no other store has claimed (`Free`), all (`All`), or only those that it has
-//! claimed before (`Claimed`).
+//! Without a list of voters, the store's `Mandate` says on which documents it votes alone.
 
 use std::sync::Arc;
 

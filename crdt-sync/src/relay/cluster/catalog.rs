@@ -1,9 +1,7 @@
 //! Tells a peer what this store has: first every document, and then each one that was closed or deleted. Open documents have
 //! links of their own. `PROTOCOL.md` specifies the messages.
 //!
-//! That list is the *catalog*. The peer asks for it page by page, and both sides send their `Status` each time. A
-//! *tombstone* is what the store keeps of a deleted document. A *seat* is the time at which a store has taken over a
-//! voter's id (`seats.rs`).
+//! That list is the *catalog*. The peer asks for it page by page, and both sides send their `Status` each time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;

@@ -1,8 +1,7 @@
 //! Does the replication tasks: opens a document, links it with the peers, and closes it once it has their edits and its vote.
 //!
 //! A *task* is what is left to do for one document: to copy edits that peers have listed, to delete it, or to recover
-//! this relay's *vote* on its commits after the store may have lost that. A *tombstone* is what the store keeps of a
-//! deleted document.
+//! this relay's vote on its commits after the store may have lost that.
 
 use std::error::Error;
 use std::sync::Arc;

@@ -1,9 +1,9 @@
-//! Connects the open documents to the *engine*, the NATS server of the table `[engine]`.
+//! Connects the open documents to the NATS server of the table `[engine]`.
 //!
 //! NATS keeps a log of edits for each document. A *ride* is the task by which an open document appends its own edits to
 //! that log, and merges those of other relays. Without the feature `engine-nats`, stubs stand in for all of this.
 //!
-//! A document's *charge* is its part of the relay's memory account. The pages of the log count in it.
+//! The pages of the log count in the document's `Charge`.
 
 #[cfg(feature = "engine-nats")]
 mod accounted;

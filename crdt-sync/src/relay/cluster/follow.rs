@@ -1,10 +1,7 @@
 //! Follows the catalog of each peer, and notes what this store lacks.
 //!
-//! A peer's *catalog* lists its documents, each with how far it has got. This relay asks for it page by page, and makes
-//! a *task* for each document that it has to copy, to delete, or to recover its vote on. `copy.rs` does those tasks.
-//!
-//! The `Membership` is what this store remembers of the cluster, such as whether it still has all votes that it gave.
-//! A *seat* is the right to use a voter's id. A new store can take it over, which *replaces* the old one (`seats.rs`).
+//! This relay asks for the catalog page by page, and makes a task for each document that it has to copy, to delete, or
+//! to recover its vote on. `copy.rs` does those tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,7 +1,7 @@
-//! What a store remembers of the cluster, and how it takes the seat of a voter.
+//! What a store remembers of the cluster, and how it takes the seat of a voter (`seats.rs`).
 //!
-//! A *seat* is the right to use a voter's id. The store's *epoch* changes whenever it may have gone back in time, as
-//! after a restart of the computer or a restored backup.
+//! The store's *epoch* changes whenever it may have gone back in time, as after a restart of the computer or a restored
+//! backup.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,6 +1,6 @@
 //! Asks all other relays something for an admin. The label of a channel is the whole question.
 //!
-//! The other relays are the *peers* of the configuration, and the *members* that share this relay's database.
+//! It asks the peers of the configuration, and the relays that share this one's database.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! Finds and reaches the relay that owns a document. With a shared database, one relay at a time owns each document,
-//! for as long as it renews its *lease*. A [`Member`] is another relay of that database.
+//! for as long as it renews its lease.
 //!
 //! The relay that a client reaches checks its token. It then opens a channel to the owner, on one socket for all clients. The
 //! socket shows the owner's secret, so the owner believes what the channel's first words say about the client. It never forwards

@@ -1,7 +1,7 @@
 //! The other relays. All relays may share one list, so a relay may find itself in it.
 //!
-//! A *peer* is a configured relay with a store of its own. Each open document has a link to it, on a shared socket. The
-//! header with the *seats* tells which stores have taken over the ids of voters (`seats.rs`).
+//! Each open document has a link to each peer, on a shared socket. A header of that socket tells which stores have
+//! taken over the ids of voters (`seats.rs`).
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

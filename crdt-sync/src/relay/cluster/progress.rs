@@ -1,7 +1,6 @@
 //! What this relay knows of its peers, and what it still has to copy from them.
 //!
-//! A *task* is what is left to do for one document. A voter's *seat* is its right to use its id, which a new store can
-//! take over (`seats.rs`). `membership.rs` has what the store remembers of all this.
+//! `copy.rs` does the tasks, and `membership.rs` has what the store remembers of all this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;

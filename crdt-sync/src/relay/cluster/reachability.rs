@@ -4,11 +4,9 @@
 //! a dial fails ─► that relay is probed ─► a report in the database ─► all relays probe it ─► most of them report it
 //! ```
 //!
-//! The reported relay then gives up its lease, and forwards its own clients. The lease fences its writes as ever, so a wrong
-//! verdict costs reconnects, and no edit. While all dials succeed, nobody is probed.
-//!
-//! Relays that share a database know each other by their *secrets*. A relay owns its documents under a *lease*, and
-//! giving that up frees all of them.
+//! The reported relay then gives up its lease, which frees all its documents, and forwards its own clients. The lease
+//! fences its writes as ever, so a wrong verdict costs reconnects, and no edit. While all dials succeed, nobody is
+//! probed.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,9 +1,7 @@
 //! Relays as voters: which of them vote on a document, and who this one is among them.
 //!
-//! Voters decide the commits of a document. Either the configuration lists them, or the relay's store votes *alone*.
-//! Its *mandate* then says on which documents: those that no other store has claimed (`Free`), all (`All`), or only
-//! those that it has claimed before (`Claimed`). Answers are *fenced* with a shared database: they wait for a proof
-//! that this relay still owns the document.
+//! Either the configuration lists the voters, or the relay's store votes alone, on the documents of its `Mandate`. With
+//! a shared database, answers are fenced: they wait for a proof that this relay still owns the document.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
-//! Finds values in a configuration that parse, but cannot do what was meant.
+//! Finds values in a configuration that parse, but cannot do what was meant. It refuses some, and warns of others.
 //!
-//! A *mistake* makes the configuration invalid, and a *warning* is only logged. Many checks concern `*` in the name of
-//! a document: it is a wildcard only at the end of the name and with `wildcards = true`. Anywhere else it is an
-//! ordinary character, so the table protects fewer documents than its author may think.
+//! Many checks concern `*` in the name of a document: it is a wildcard only at the end of the name and with
+//! `wildcards = true`. Anywhere else it is an ordinary character, so the table protects fewer documents than its author
+//! may think.
 
 use std::path::Path;
 

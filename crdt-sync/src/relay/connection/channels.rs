@@ -2,8 +2,6 @@
 //!
 //! Each channel is a future in the socket's task, which polls those that were woken. They come before the socket,
 //! so all that they have to send leaves in one write.
-//!
-//! A *permit* counts one connection against the limits of its address and of the relay.
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;

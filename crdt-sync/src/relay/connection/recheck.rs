@@ -1,7 +1,6 @@
 //! Ends a connection whose access has ended. It is judged again after a reload, when an admin asks for that, and by age.
 //!
-//! A `Pass` is what a client may do, and until when. The *hook* is the application's endpoint that can be asked for
-//! one. A *forwarded* client is checked by the relay that it has connected to, and not here.
+//! A forwarded client is checked by the relay that it has connected to, and not here.
 
 use std::future::pending;
 use std::sync::Arc;

@@ -1,7 +1,6 @@
 //! What relays with a data folder each need of it to compare their documents.
 //!
-//! They compare them to find the documents in which one relay lacks edits of another. A *dot* is the id of an edit, and
-//! the *frontier* is the newest dots that a document has received.
+//! They compare their frontiers, to find the documents in which one relay lacks edits of another.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -24,7 +24,7 @@ impl User {
     }
 }
 
-/// They are stored with the document, as JSON.
+/// A document's name, and which user owns which replica id. They are stored with the document, as JSON.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Claims {

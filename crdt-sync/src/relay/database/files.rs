@@ -3,8 +3,6 @@
 //! A file goes to the folder `migrated` only after its copy is durable and was read back. Nobody opens the copy before that, so
 //! a migration that was cut short can be done again. A stub takes the file's place: it makes an earlier release refuse the
 //! document, which it would otherwise start empty.
-//!
-//! The *backend* is the one store for all documents. A document's *claims* are its name and its users' replica ids.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

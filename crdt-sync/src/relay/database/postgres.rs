@@ -1,8 +1,8 @@
 //! A backend in PostgreSQL, which many relays share.
 //!
-//! Each relay has a *lease*. Under it, the relay *owns* the documents that it has open, and nobody else writes to those. Each flush
-//! checks the lease under a lock, so a relay whose lease was ended stores nothing and acknowledges nothing. Clocks decide only when
-//! a lease may be ended. `postgres/schema.sql` has the tables and the flush.
+//! Each relay has a *lease*. Under it, the relay owns the documents that it has open, and nobody else writes to those.
+//! Each flush checks the lease under a lock, so a relay whose lease was ended stores nothing and acknowledges nothing.
+//! Clocks decide only when a lease may be ended. `postgres/schema.sql` has the tables and the flush.
 
 mod commands;
 mod database;

@@ -1,9 +1,8 @@
 //! The store of a data folder while its disk is full.
 //!
-//! Opening the writer, locking a document and opening its replica all write. Without room, documents open as copies instead: each
-//! replica takes a temporary id, which is never stored, and its first edit or vote fails. They are closed once there is room again.
-//!
-//! The *writer* is the store's normal, writable backend.
+//! Opening the writable backend, locking a document and opening its replica all write. Without room, documents open as
+//! copies instead: each replica takes a temporary id, which is never stored, and its first edit or vote fails. They are
+//! closed once there is room again.
 
 use std::collections::HashMap;
 use std::fs;

@@ -3,9 +3,9 @@
 //! A document is stored from its first edit on, so whoever only looks leaves nothing behind. Where this relay votes, it is stored
 //! from the first promise on: a vote that is forgotten may decide twice.
 //!
-//! The *backend* is the SQLite file or the PostgreSQL database that holds all documents. A [`Store`] is one document's
-//! access to it. A *tenure* proves that this relay owns a document in a shared database. A *tombstone* marks a document
-//! that was deleted for good. The *reserve* is disk space that is set aside, so that a deletion works on a full disk.
+//! The *backend* is the SQLite file or the PostgreSQL database that holds all documents. A document that was deleted
+//! for good leaves a tombstone there. The *reserve* is disk space that is set aside, so that a deletion works on a full
+//! disk.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,4 @@
 //! What the repository does only if relays share it: it finds owners, and tells the others about this relay.
-//!
-//! A relay owns documents under a *lease*, which it has to renew in the database. Relays know each other by their
-//! *secrets*.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

@@ -3,9 +3,6 @@
 //! A load needs room in the memory account (`base/budget.rs`) for the stored bytes and for the decoded state. The size
 //! of that state is either known from before, bounded by the stored size, or estimated by a *survey*, which decodes the
 //! stored rows in small samples. This module also keeps the warnings about documents that were refused or are full.
-//!
-//! A *row* is a stored piece of a document's data, under the id of an edit. A *batch* is one write to the store, which
-//! puts and removes rows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

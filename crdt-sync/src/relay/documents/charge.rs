@@ -3,11 +3,10 @@
 //! To *weigh* a document is to measure its memory, which walks all of it. Between two weighings, each input counts with
 //! the most that it can have added. When that sum is in the way, the document is weighed again.
 //!
-//! An *upload* is a state that arrives in pieces. It is *staged* beside the document until it is complete. Its *weight*
-//! is the number of bytes that the replica counts for it.
+//! An *upload* is a state that arrives in pieces. The replica stages it beside the document until it is complete, and
+//! counts bytes for it as its weight.
 //!
-//! The *charge* is what the account counts for the document. The account also keeps *headroom* free for copies of the
-//! largest document, so each one reports a size for that.
+//! Each document also reports a size for the account's headroom.
 
 use std::sync::{Arc, OnceLock};
 

@@ -1,12 +1,10 @@
 //! The table of open documents: it opens a document for its first guest, and closes it when it has been idle.
 //!
-//! Whoever uses a document *enters* it, and holds a [`Guest`] until it leaves. Each document has a [`Slot`], whose lock
-//! orders its opening and closing. An open document may *sleep*: its data leaves memory while its links stay
-//! (`open/sleep.rs`). Its *share* is the most memory that one document may take, and its *quota* is the setting
-//! `document_bytes_max`. The *engine* is the optional message system through which relays exchange edits.
+//! Whoever uses a document enters it, and holds a [`Guest`] until it leaves. Each document has a [`Slot`], whose lock
+//! orders its opening and closing. `open/sleep.rs` lets its data leave memory meanwhile, and `open/memory.rs` limits
+//! its growth.
 //!
-//! A guest has a role (`Who`). *Peers* are the other relays with a store of their own, and this relay enters the same
-//! document there while it is in use here.
+//! While a document is in use here, this relay enters the same document at its peers.
 
 pub(crate) mod memory;
 pub(crate) mod sleep;

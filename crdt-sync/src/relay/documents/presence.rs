@@ -3,16 +3,12 @@
 //! Clients answer each newcomer, because they cannot know what lies between them. The relay passes such an answer only to
 //! links that it could not serve from its own table. So the cost of a newcomer grows with the room, not with its square.
 //!
-//! - A *run* is one opening of a client's presence. Its messages have rising numbers, from 1 on.
-//! - A run is *direct* if its client is the other end of the link, and not behind another tab or relay.
-//! - A *beat* repeats a run's state periodically, and an *answer* repeats it for a newcomer.
+//! - A *beat* repeats the state of a `Run` periodically, and an *answer* repeats it for a newcomer.
 //! - A *snapshot* is the last message of each run, which the relay sends to a newcomer from its table.
 //! - A link *waits for answers* if no complete snapshot can reach a newcomer on it.
-//! - A client that is alone is *paused*: it is told to stop its beats.
 //!
-//! *Presence* is short-lived state that is not stored, such as who is online. The *epoch* rises whenever a link begins
-//! to wait for answers. Each run remembers the epoch of its last message, so a waiting link gets one answer of each
-//! run.
+//! The *epoch* rises whenever a link begins to wait for answers. Each run remembers the epoch of its last message, so a
+//! waiting link gets one answer of each run.
 
 mod runs;
 #[cfg(test)]

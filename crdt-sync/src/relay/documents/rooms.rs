@@ -1,7 +1,4 @@
 //! The places for clients in each document, and the [`Claims`] of the documents that are in use.
-//!
-//! A document's *room* counts its readers and writers, and caches its *claims*: its name, and which user owns which
-//! replica id. With a shared database, the room also holds the *tenure* that makes this relay the document's owner.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,6 +25,8 @@ pub(crate) struct Rooms {
     saving: Mutex<()>,
 }
 
+/// Counts the readers and writers of one document, and caches its claims. With a shared database, it also holds the
+/// tenure that makes this relay the document's owner.
 #[derive(Default)]
 struct Room {
     claims: Claims,

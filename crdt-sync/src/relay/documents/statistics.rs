@@ -1,11 +1,10 @@
 //! Caches facts about an open document, so that the relay need not wait for it: the document may be busy for seconds.
 //!
-//! The main fact is an estimate of its memory. To *weigh* the document is to compute that anew, which walks the whole
-//! state on the document's worker. So it is done only after changes, and with pauses. A *sleeping* document has its
-//! data only in the store.
+//! The main fact is an estimate of its memory. Weighing it anew walks the whole state on the document's worker, so that
+//! is done only after changes, and with pauses.
 //!
-//! The document's *charge* is its entry in the relay's memory account. It is *provisional* while it includes upper
-//! bounds for input that was not weighed yet, or for uploads.
+//! The document's `Charge` is provisional while it includes upper bounds for input that was not weighed yet, or for
+//! uploads.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -5,8 +5,8 @@
 //! Each document has a backoff of its own. A report that has failed before says nothing about the receiver, so it pauses no other
 //! one. Such retries are sent after all first attempts, and leave half of the threads to them.
 //!
-//! A *report* is one webhook that waits in the store. Delivery works in *rounds*, one for each interval. The
-//! [`Throttle`] holds the pauses that the receiver has caused for all documents.
+//! Delivery works in rounds, one for each interval. The [`Throttle`] holds the pauses that the receiver has caused for
+//! all documents.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -99,7 +99,7 @@ impl Throttle {
     }
 }
 
-/// A report from the store.
+/// One webhook that waits in the store.
 struct Report {
     document: ScopeId,
     body: Vec<u8>,

@@ -1,7 +1,6 @@
 //! Who sends a request, what they may do, and what they use of their limits.
 //!
-//! A *pass* says what a caller may do in one document. A *share* counts one request against the limits of an address,
-//! an account or a token, until it is dropped. A *permit* is the connection's place among the relay's sockets.
+//! A request counts against the limits of its address, account or token for as long as it holds their [`Share`].
 
 use std::net::IpAddr;
 

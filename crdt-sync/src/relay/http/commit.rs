@@ -3,8 +3,7 @@
 //! The voters decide a commit, so its `Idempotency-Key` cannot be in the same write. The key is stored as begun before the
 //! commit, and as done or unused after it. A repetition that finds it begun is refused: it must not commit twice.
 //!
-//! A *commit* is an edit that the document's voters put into one total order. A *session* tracks the edits that the
-//! caller has read and written, and its token goes into the answer.
+//! The answer has the token of a session with the edits that the caller has read and written.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +72,7 @@ impl Write {
         }
 
         // Try the patch on a draft that is thrown away. This checks the quota, and lets a patch fail before it has
-        // written anything. The caller has no replica, so it edits as a *guest*, under a spare or a fresh id.
+        // written anything. The caller has no replica, so it edits as a guest, under a spare or a fresh id.
         let (stamp, has_existed) = core.change(|replica, now| {
             replica.set_quota(self.quota);
             let stamp = replica.stamp(now);

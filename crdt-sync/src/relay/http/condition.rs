@@ -1,7 +1,6 @@
 //! Entity tags, and the conditional requests of RFC 9110.
 //!
-//! A document's tag is a hash of its *live dots*, the ids of the entries that it holds now. The field in which the
-//! library lists the voters is left out of it.
+//! A document's tag is a hash of its live dots. The field in which the library lists the voters is left out of it.
 
 use crdt_core::Document;
 use crdt_core::clocks::DotSet;
@@ -85,7 +84,7 @@ impl Condition {
         if holds { Ok(()) } else { Err(failed()) }
     }
 
-    /// Judges the answer to a read. It has no tag if it is an error, or if an older relay owns the document.
+    /// Judges the answer to a read. An error has no tag, and is passed on.
     pub(super) fn check_read(&self, reply: Reply) -> Reply {
         match reply.tag() {
             _ if !reply.is_ok() => reply,

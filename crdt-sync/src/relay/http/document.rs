@@ -1,12 +1,8 @@
 //! Carries out a request about one document.
 //!
 //! A request goes to the relay that owns the document, which enters it as a [`Guest`]. Before it is served, it waits
-//! for its *session* token, which names edits that the caller has seen, and for its consistency *level*. With an
-//! engine, it may also wait for the document's log in NATS ([`LogNeed`]). A write may have an idempotency key, by which
-//! a repetition is recognized and not applied again.
-//!
-//! A guest keeps its document open and awake. The *engine* is a NATS server, through which relays exchange edits.
-//! *Voters* are the servers that answer strong reads, and put *commits* (edits that need one total order) in order.
+//! for its session token and for its consistency level. With an engine, it may also wait for the document's log in NATS
+//! ([`LogNeed`]). A write may have an idempotency key, by which a repetition is recognized and not applied again.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};

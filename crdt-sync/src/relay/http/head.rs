@@ -1,5 +1,5 @@
-//! Counts the heads of a connection's HTTP requests in the relay's memory account, as they arrive. A *head* is the
-//! request line with the headers. A body has a reservation of its own.
+//! Counts the request lines and headers of a connection in the relay's memory account, as they arrive. A body has a
+//! reservation of its own.
 
 use std::io;
 

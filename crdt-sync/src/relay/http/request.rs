@@ -1,7 +1,6 @@
 //! A request about one document: authorised, read to its end, and plain data from then on.
 //!
-//! It has to be plain data because it may be forwarded as JSON to the relay that owns the document. A *pass* says what
-//! the caller may do there.
+//! It has to be plain data because it may be forwarded as JSON to the relay that owns the document.
 
 use axum::body::Body;
 use hyper::http::request::Parts;
@@ -56,8 +55,7 @@ pub(super) enum Action {
     Adopt {
         state: String,
     },
-    /// A patch or a deletion with a condition, or a patch that must be a commit. An older owner would ignore a new field of
-    /// those, but it cannot parse this.
+    /// A patch or a deletion with a condition, or a patch that must be a commit.
     If(Condition, Box<Action>),
 }
 

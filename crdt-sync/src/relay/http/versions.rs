@@ -1,10 +1,7 @@
 //! Carries out a request about the versions of a document.
 //!
-//! A version is a saved past state of the document. A [`Wish`] says what to do with the versions. To *erase* is to take
-//! deleted data out of them for good, and a *fork* is a new document that adopts the state of one.
-//!
-//! The *engine* is a NATS server whose log carries edits between relays. A *guest* keeps a document open while a
-//! request uses it.
+//! A [`Wish`] says what to do with the versions. An erasure takes deleted data out of them for good, and a fork is a
+//! new document that adopts the state of one.
 
 mod json;
 pub(super) mod request;

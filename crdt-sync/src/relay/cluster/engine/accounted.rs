@@ -1,9 +1,6 @@
-//! Reserves memory for each page of a log before its document merges it.
+//! Reserves memory for each page of a document's log in NATS before the document merges it.
 //!
 //! While the account has no room, or the document is at its limit, the document reads no further. The log keeps the rest.
-//!
-//! The *log* is the list of a document's edits in NATS. The *account* limits the relay's memory, and a document's
-//! `Charge` is its part of that.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! This relay's row among the relays, and what it knows of the others.
 //!
-//! A relay owns documents under a *lease*, its row in `crdt_relays`, which expires unless it is renewed. The database's
-//! *epoch* changes when it is restarted or restored, which ends all leases.
+//! The lease is that row in `crdt_relays`, and expires unless it is renewed. The database's *epoch* changes when it is
+//! restarted or restored, which ends all leases.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -53,6 +53,7 @@ pub(super) enum Unwritten {
 #[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) address: String,
+    /// The random string by which the other relays know it.
     pub(crate) secret: String,
     pub(crate) room: u64,
     /// When it was last out of reach.

@@ -2,9 +2,6 @@
 //!
 //! A report is a row of `crdt_owners`, so it goes with the reporter's lease, and relays of earlier releases pass over it. Its key is
 //! the secret of the unreachable relay, and then that of the reporter. That is too long for the id of a document.
-//!
-//! A relay's *secret* is a random string by which the others know it. Its *lease* is its row in the database, under
-//! which it owns documents.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,8 +1,8 @@
 //! The saved versions of each document, as bytes. They are written beside the flushes, so no edit waits for them.
 //!
-//! The table `crdt_versions` has the bytes, *sealed* with a checksum. `crdt_versioned` lists the documents that have
-//! versions, so that a lost row shows as damage. Both are created by the first write. Only the relay that owns a
-//! document under its *lease* may write them.
+//! The table `crdt_versions` has the bytes, sealed with a checksum. `crdt_versioned` lists the documents that have
+//! versions, so that a lost row shows as damage. Both are created by the first write. Only a document's owner may write
+//! them.
 
 use tokio_postgres::types::Type;
 

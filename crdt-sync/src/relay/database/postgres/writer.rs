@@ -1,11 +1,7 @@
 //! The changes that wait, and the one statement that applies them.
 //!
 //! One thread takes the queued [`Job`]s of all documents, and writes them in one *flush*, a call of the SQL function
-//! `crdt_flush`. A *pin* is a reference that keeps this relay the owner of a document. An [`Alarm`] tells an open
-//! document that it has to be loaded again.
-//!
-//! A relay owns documents under its *lease*, a row in the database that each flush checks. The *epoch* changes when the
-//! database is restarted or restored.
+//! `crdt_flush`. A *pin* is a reference that keeps this relay the owner of a document.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -85,6 +81,7 @@ pub(super) enum Outcome {
     Refused { owner: i64 },
 }
 
+/// Tells an open document that it has to be loaded again.
 pub(super) type Alarm = Box<dyn FnOnce(StorageFault) + Send>;
 
 pub(super) struct Job {

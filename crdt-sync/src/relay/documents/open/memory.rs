@@ -1,8 +1,7 @@
 //! Ties the open documents to the relay's memory account (`base/budget.rs`): they grow only while there is room, and
 //! make room when somebody waits for memory.
 //!
-//! To *weigh* a document is to measure its memory. Its [`Sizes`] are that result (`weighed`), its unfinished uploads
-//! (`staged`), and an upper bound for the inputs since (`grown`). Its *share* is the most that one document may take.
+//! A document's *share* is the most memory that it may take. It applies beside the quota, `document_bytes_max`.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

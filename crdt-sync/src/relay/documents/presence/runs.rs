@@ -1,11 +1,9 @@
 //! The last message of each run of presence, within a bound for each link.
 //!
-//! A *run* is one opening of a client's presence, whose messages have rising numbers. It is *direct* if that client is
-//! the other end of the link. The client repeats its state in periodic *beats*, unless the relay has *paused* it
-//! because it is alone. A run whose link has ended is *departed*: only its number is kept for a while.
+//! Of a departed run, whose link has ended, only the number is kept for a while.
 //!
-//! A *farewell* is a message that the relay sends in a run's name, to say that its client has left. Clients that use
-//! only odd numbers leave the even ones free for it.
+//! The relay says in a run's name that its client has left. Clients that use only odd numbers leave the even ones free
+//! for that farewell.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest silence that a run may ask for.
 pub(super) const RETENTION: Duration = Duration::from_secs(150);
 
-/// One opening of a client's presence.
+/// One opening of a client's presence. Its messages have rising numbers, from 1 on.
 #[derive(Clone)]
 pub(super) struct Run {
     pub(super) number: u64,
@@ -40,9 +38,9 @@ pub(super) struct Run {
     pub(super) skips_even_numbers: bool,
     /// The link that is charged for it, until that ends.
     pub(super) link: Option<PeerId>,
-    /// Whether the client is the other end of that link.
+    /// Whether the client is the other end of that link, and not behind another tab or relay.
     pub(super) is_direct: bool,
-    /// Whether the relay has told the client to stop its beats.
+    /// Whether the relay has told the client to stop its beats, because it is alone.
     pub(super) is_paused: bool,
     /// When its last message has arrived.
     pub(super) heard: Steady,

@@ -4,8 +4,7 @@
 //! a time, after its memory was estimated and reserved. A version is saved automatically when editing pauses, and when
 //! the document closes.
 //!
-//! Memory is reserved in the relay's *account* (`Budget`), in multiples of what it takes to read one version. The
-//! *node* is the document's running replica. A *tenure* proves that this relay owns the document in a shared database.
+//! Memory is reserved in multiples of what it takes to read one version.
 
 use std::cell::Cell;
 use std::sync::Arc;

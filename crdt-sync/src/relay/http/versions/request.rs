@@ -1,7 +1,6 @@
 //! A request about versions: who may send it, and what it asks for.
 //!
-//! A *version* is a saved past state of a document. A `Wish` is what a request asks to be done with the versions. The
-//! relay that owns the document carries it out.
+//! The relay that owns the document carries it out.
 
 use axum::body::Body;
 use hyper::{Method, header};
