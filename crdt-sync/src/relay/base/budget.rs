@@ -385,7 +385,9 @@ impl Budget {
             // Check that both fit together before either is counted, as a failure must leave nothing counted.
             ledger.fits_or_request_room(bytes, work).then_some(())?;
             ledger.hold(bytes, bytes, FOR_WORK)?;
-            ledger.take_for_load(load)
+            let taken = ledger.take_for_load(load);
+            debug_assert!(taken.is_some(), "the load has fitted beside the holding");
+            taken
         };
         self.wait(deadline, take).await.map(|amount| (self.wrap_reservation(amount), self.wrap_holding(bytes)))
     }

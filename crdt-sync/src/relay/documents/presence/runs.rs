@@ -97,6 +97,7 @@ impl Runs {
         }
         let Some(link) = run.link else { return false };
         let weight = self.weights.entry(link).or_default();
+        debug_assert!(*weight <= LINK_BYTES_MAX, "a link is charged only for runs that fit");
         let fits = *weight + run.weight() <= LINK_BYTES_MAX;
         if fits {
             *weight += run.weight();
