@@ -27,8 +27,8 @@ impl Cluster {
         read_json(channel, &mut self.documents.budget.buffers().empty()).await.ok()?
     }
 
-    /// Asks all peers and members the question `purpose` about `subject`, and returns each one's address and answer. One that is out of
-    /// reach, or runs an earlier release, has no answer.
+    /// Asks all peers and members the question `purpose` about `subject`, and returns each one's address and answer. One
+    /// that is out of reach has none.
     pub(crate) async fn ask_others(&self, purpose: &'static str, subject: &str) -> Vec<(String, Option<Json>)> {
         let members = timeout(ANSWER_WITHIN, self.documents.repository.run(|repository| Ok(repository.others()))).await;
         let of_member = |member: Member| async move {

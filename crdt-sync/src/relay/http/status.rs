@@ -112,7 +112,7 @@ impl Api {
         if missed.is_empty() {
             return Reply::ok(&json!({ "relays": others.len() + 1 }));
         }
-        let detail = format!("these relays have not answered, or run an earlier release: {}", missed.join(", "));
+        let detail = format!("these relays have not answered: {}", missed.join(", "));
         Reply::problem(503, "unconfirmed", detail)
     }
 
