@@ -5,7 +5,6 @@
 
 #[cfg(feature = "feed")]
 pub(crate) mod feed;
-mod forms;
 mod memory;
 mod meta;
 pub(crate) mod rows;

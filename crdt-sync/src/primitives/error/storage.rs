@@ -4,6 +4,15 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 /// An error of a store: what is wrong, and with which file.
+///
+/// A store of your own converts a [`StorageFault`] or an [`io::Error`] into one, with `into` or `?`:
+///
+/// ```
+/// use crdt_sync::store::{StorageError, StorageFault};
+///
+/// let error: StorageError = StorageFault::Damaged("row 7 has a wrong checksum".to_owned()).into();
+/// assert_eq!(error.at("notes.db").to_string(), "notes.db: the store is damaged: row 7 has a wrong checksum");
+/// ```
 #[derive(Debug)]
 pub struct StorageError {
     path: Option<PathBuf>,
@@ -51,10 +60,6 @@ impl StorageFault {
 }
 
 impl StorageError {
-    pub(crate) const fn of(fault: StorageFault) -> Self {
-        Self { path: None, fault }
-    }
-
     /// What is wrong.
     #[must_use]
     pub fn fault(&self) -> &StorageFault {
@@ -76,7 +81,7 @@ impl StorageError {
 
 impl From<StorageFault> for StorageError {
     fn from(fault: StorageFault) -> Self {
-        Self::of(fault)
+        Self { path: None, fault }
     }
 }
 
