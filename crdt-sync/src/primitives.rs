@@ -23,8 +23,6 @@ pub use ballot::Ballot;
 pub(crate) use ballot::{DECIDES, group_of, is_group, store_group};
 pub use call::{Ack, Call, Outcome, Receipt};
 pub use config::{Applicant, Authorise, Config, Durability, Limits, Mode, Plan, Timing};
-#[cfg(feature = "relay")]
-pub(crate) use error::OUTDATED;
 pub use error::storage::{StorageError, StorageFault};
 pub use error::{EditError, FrameError, OpenError};
 #[cfg(feature = "drive")]

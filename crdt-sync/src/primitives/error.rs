@@ -10,10 +10,6 @@ use core::fmt;
 
 use crdt_core::DecodeError;
 
-/// Both ends read this. It has to fit the 123 bytes of a WebSocket's close frame.
-pub(crate) const OUTDATED: &str =
-    "the protocol version of release b7c24c6 is too old: update the program that uses it, and its edits will be sent";
-
 /// A received frame was refused. The state did not change. Unless a variant says otherwise, the sender is at fault or
 /// uses another version of the protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,8 +45,6 @@ pub enum FrameError {
     CounterJump,
     /// The replica has closed this link and accepts nothing more from it.
     Closed,
-    /// The peer runs release `b7c24c6`, whose frames have no check. It is told so, and keeps its edits. Update it.
-    Outdated,
 }
 
 impl FrameError {
@@ -93,7 +87,6 @@ impl fmt::Display for FrameError {
             Self::OutOfTurn(kind) => write!(f, "a message of kind {} is not allowed at this point", u64::from(*kind)),
             Self::CounterJump => write!(f, "a counter is implausibly far above the highest known one of its replica"),
             Self::Closed => write!(f, "the link was closed by this replica"),
-            Self::Outdated => f.write_str(OUTDATED),
         }
     }
 }

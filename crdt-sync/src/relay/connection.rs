@@ -56,7 +56,7 @@ use crate::relay::documents::Documents;
 use crate::relay::documents::open::memory::Trusted;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::rooms::Place;
-use crate::wire::frame::{outdated, scope_opened};
+use crate::wire::frame::scope_opened;
 
 /// The copies of a greeting that are counted in memory: the access check has its own copy of the token.
 const GREETING_COPIES: usize = 2;
@@ -226,12 +226,6 @@ impl Connections {
                 Some(refused)
             });
 
-            // Refuse a client of the outdated protocol in the form that it shows to its user. The Rust client needs a
-            // refusal frame. The JavaScript client (`has_protocol`) shows only the close frame, and only if no other
-            // frame has come before.
-            if reason == Some(CloseReason::OUTDATED) && !caller.asked.has_protocol {
-                let _ = timeout(FAREWELL_WITHIN, link.send(Message::Binary(outdated::refusal().into()))).await;
-            }
             if let Some(reason) = reason {
                 self.clients.note_refusal(reason);
                 let _ = timeout(FAREWELL_WITHIN, close_with_reason(reason, &mut link)).await;
@@ -292,9 +286,8 @@ impl Connections {
         };
 
         let Message::Binary(frame) = open else { return Err(CloseReason::NOT_OURS) };
-        let refusal = || if outdated::is_open(&frame) { CloseReason::OUTDATED } else { CloseReason::NOT_OURS };
         // The connection keeps the frame, so it is copied. The original would keep the socket's whole buffer in memory.
-        Ok((token, scope_opened(&frame).ok_or_else(refusal)?, Bytes::copy_from_slice(&frame)))
+        Ok((token, scope_opened(&frame).ok_or(CloseReason::NOT_OURS)?, Bytes::copy_from_slice(&frame)))
     }
 
     /// Reads the greeting, checks the client's access to the document, and counts it against its limits. The document

@@ -17,8 +17,7 @@
 //! not packed and has no check yet. A *postmark* is an extension that names an opening of the sender's store.
 //!
 //! A *packed* frame is compressed against earlier ones of its stream. A *long* frame is sent in parts. A reader is *out
-//! of step* once it may have missed ids or packed bytes, and then refuses all. An *outdated* peer runs a release whose
-//! frames have no check. A *hint link* leads to an external message system.
+//! of step* once it may have missed ids or packed bytes, and then refuses all. A *hint link* leads to an external message system.
 
 mod body;
 #[cfg(not(crdt_small))]
@@ -26,7 +25,7 @@ pub(crate) mod broadcast;
 mod check;
 mod codec;
 pub(crate) mod long;
-pub(crate) mod outdated;
+pub(super) mod outdated;
 mod pack;
 pub(crate) mod pieces;
 mod postmark;
@@ -89,7 +88,7 @@ fn is_known(kind: u8) -> bool {
 }
 
 const OPEN: u8 = 0;
-pub(crate) const REFUSE: u8 = 1;
+const REFUSE: u8 = 1;
 pub(crate) const PUSH: u8 = 2;
 #[cfg(any(feature = "tcp", feature = "sim"))]
 pub(crate) const HAVE: u8 = 3;
@@ -177,8 +176,6 @@ pub struct FrameWriter {
     /// None until a stream pushes an edit of a text or list. Other records repeat too little to pay for it.
     packer: Option<Packer>,
     memo: Memo,
-    /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
-    pub(crate) is_for_outdated: bool,
     /// Whether the peer takes [`long`] frames.
     pub(crate) writes_long: bool,
     /// The postmark for the next frame.
@@ -198,7 +195,6 @@ impl FrameWriter {
             bytes_max: bytes_max(link, limits),
             packer: None,
             memo: Memo::default(),
-            is_for_outdated: false,
             writes_long: false,
             postmark: None,
         }
@@ -225,9 +221,6 @@ impl FrameWriter {
 
     /// Packs a frame that will be sent, and adds its check.
     fn finish(&mut self, bare: Vec<u8>) -> Vec<u8> {
-        if self.is_for_outdated && bare[1] == REFUSE {
-            return bare;
-        }
         with_check(match &mut self.packer {
             Some(packer) if bare[1] == PUSH => packer.pack(bare, self.bytes_max.saturating_sub(CHECK_BYTES)),
             _ => bare,
@@ -466,11 +459,9 @@ impl FrameReader {
             }
             Ok(bare) => self.read_bare(data, bare),
             Err(error) => {
-                // A stream can't go on after a lost frame, which may have had new ids. A first frame may fail its check
-                // because an outdated peer wrote it.
+                // A stream can't go on after a lost frame, which may have had new ids.
                 self.out_of_step = self.link == LinkKind::Stream;
-                let is_first = self.link != LinkKind::Hint && !self.opened;
-                Err(if is_first && outdated::is_open(frame) { FrameError::Outdated } else { error })
+                Err(error)
             }
         }
     }

@@ -338,8 +338,3 @@ pub enum CancelReason {
     /// repair at once.
     Partial,
 }
-
-impl Refuse {
-    /// The detail for a peer that cannot read a type of the data.
-    pub(crate) const NEWER_TYPE: &str = "the data has a newer type: update this program";
-}

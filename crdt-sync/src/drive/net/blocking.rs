@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use super::backoff::Backoff;
-use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, place};
+use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, length};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::{Refusal, no_room_frame, refusal_of_stream};
 use crate::drive::core::{Data, Driver};
@@ -169,20 +169,18 @@ fn read_frames(stream: &TcpStream, core: &Driver, peer: PeerId, stopped: &Atomic
         }
         filled?;
 
-        // `place` is the range of the frame, counted from the start of its head. It is `None` for a bad length, which
-        // is thus found before the frame is buffered. Then pass on an empty frame, which the replica refuses as
+        // A bad length is found before the frame is buffered. The replica then gets an empty frame, which it refuses as
         // damaged.
-        let Some(place) = place(head, core.limits.frame_bytes_max) else {
+        let Some(length) = length(head, core.limits.frame_bytes_max) else {
             take(&[]);
             return Err(io::ErrorKind::InvalidData.into());
         };
 
         frame.clear();
-        frame.extend(head);
-        frame.resize(place.end, 0);
-        fill(stream, &mut frame[HEAD_BYTES..], stopped, first_frame_by, || core.receiving(peer))?;
+        frame.resize(length, 0);
+        fill(stream, &mut frame, stopped, first_frame_by, || core.receiving(peer))?;
         first_frame_by = None;
-        take(&frame[place]);
+        take(&frame);
     }
 }
 

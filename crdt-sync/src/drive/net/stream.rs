@@ -6,10 +6,7 @@
 //! The frame has a check of its own. The length needs one too: if it were damaged and too large, the reader would wait
 //! for bytes that nobody sends, and take the frames that follow for a part of this one.
 
-use std::ops::Range;
 use std::time::{Duration, Instant};
-
-use crate::wire::frame::outdated::OPEN_HEAD;
 
 /// Bytes in front of a frame.
 pub(super) const HEAD_BYTES: usize = 8;
@@ -43,7 +40,7 @@ pub(super) fn head(length: usize) -> [u8; HEAD_BYTES] {
 
 /// How long the frame is that follows; none if the two lengths contradict each other, or it would be too long. The driver
 /// then hands an empty frame to the replica, which refuses it as damaged and ends the link.
-fn length(head: [u8; HEAD_BYTES], bytes_max: usize) -> Option<usize> {
+pub(super) fn length(head: [u8; HEAD_BYTES], bytes_max: usize) -> Option<usize> {
     let both = u64::from_be_bytes(head);
     let length = (both >> 32) as u32;
     (both as u32 == !length && length as usize <= bytes_max).then_some(length as usize)
@@ -53,17 +50,6 @@ fn length(head: [u8; HEAD_BYTES], bytes_max: usize) -> Option<usize> {
 /// short of a head, and their two lengths would contradict each other.
 pub(super) fn is_tls_alert(bytes: &[u8]) -> bool {
     matches!(bytes, [0x15, 3, _, 0, 2, 2, _, ..])
-}
-
-/// Where the frame lies, counted from the start of its head; none as for [`length`].
-///
-/// Release `b7c24c6` writes the length once, so its frame begins inside the head. Its `Open` is let through, so that the
-/// replica can say why the link ends.
-pub(super) fn place(head: [u8; HEAD_BYTES], bytes_max: usize) -> Option<Range<usize>> {
-    match head {
-        [0, 0, 0, length @ 4..=255, frame @ ..] if frame.starts_with(&OPEN_HEAD) => Some(4..4 + usize::from(length)),
-        _ => length(head, bytes_max).map(|length| HEAD_BYTES..HEAD_BYTES + length),
-    }
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ pub use tls::Tls;
 
 use self::turn::Turn;
 use super::backoff::Backoff;
-use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, place};
+use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, length};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::link::Outgoing;
@@ -218,11 +218,11 @@ impl Decoder for Frames<'_> {
         }
         let Some(head) = from.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
         // Checked before the frame is buffered.
-        let Some(place) = place(*head, self.core.limits.frame_bytes_max) else {
+        let Some(length) = length(*head, self.core.limits.frame_bytes_max) else {
             from.clear();
             return Ok(Some(Bytes::new()));
         };
-        let whole = place.end;
+        let whole = HEAD_BYTES + length;
         if from.len() < whole {
             from.reserve(whole - from.len());
             if self.arrival.note_bytes()
@@ -234,7 +234,7 @@ impl Decoder for Frames<'_> {
         }
 
         self.arrival = Arrival::default();
-        Ok(Some(from.split_to(whole).freeze().slice(place)))
+        Ok(Some(from.split_to(whole).freeze().slice(HEAD_BYTES..)))
     }
 }
 

@@ -36,8 +36,6 @@ impl CloseReason {
         Self::new(4002, "rules_changed", "the relay has new rules for this document: connect again");
     pub(crate) const SHUTDOWN: Self = Self::new(1001, "shutdown", "the relay is shutting down");
     pub(crate) const NOT_OURS: Self = Self::new(1002, "not_ours", "the first frame must open a document");
-    /// Not 4001, which such a client would report as a wrong token.
-    pub(crate) const OUTDATED: Self = Self::new(1002, "outdated", crate::primitives::OUTDATED);
     pub(crate) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(crate) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");

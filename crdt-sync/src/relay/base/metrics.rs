@@ -6,7 +6,7 @@ use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogra
 
 /// Each reason for a refusal, as its label.
 const REASONS: &str = "address_connections address_documents address_new_documents busy closed connections deleted document_connections \
-    document_readers early expired full incomplete memory_limit moved not_ours origin outdated owner_unreachable replaced rules_changed \
+    document_readers early expired full incomplete memory_limit moved not_ours origin owner_unreachable replaced rules_changed \
     shutdown silent store_failed token_connections token_documents token_new_documents unauthorized unchecked";
 const STATUSES: &str = "200 204 304 400 401 403 404 405 408 409 410 412 413 415 422 429 500 503";
 

@@ -413,12 +413,10 @@ impl<S: Model> Replica<S> {
             return error;
         }
 
-        // One end runs too old a release: this one if the frame `is_newer`, and the peer if it is `Outdated`. An
-        // unknown message could be skipped, but unknown data cannot, so nothing gets through until that end is updated.
+        // This end runs too old a release. An unknown message could be skipped, but unknown data cannot, so nothing gets
+        // through until it is updated.
         let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
-        if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
-            // An outdated peer gets the refusal in the old format, which it can read.
-            self.links.set_outdated(from, !is_newer);
+        if is_newer && kind_of_link != LinkKind::Hint {
             let reason = RefuseReason::Version;
             self.send(from, Message::Refuse(Refuse { reason, kind, detail: error.to_string() }));
             self.links.close_link(&mut self.events, from, reason);

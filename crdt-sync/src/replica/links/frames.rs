@@ -51,11 +51,6 @@ impl<S: Model> Links<S> {
         if peer.reader.unfinished_bytes() > allowed { Err(peer.reader.give_up_parts(allowed)) } else { Ok(()) }
     }
 
-    /// Sets whether the peer reads only frames without a check.
-    pub(crate) fn set_outdated(&mut self, link: PeerId, is_outdated: bool) {
-        self.change(link, |peer| peer.writer.is_for_outdated = is_outdated);
-    }
-
     /// Returns whether the link has to end.
     pub(crate) fn count_strike(&mut self, config: &Config, link: PeerId, reason: RefuseReason) -> bool {
         self.change(link, |peer| {

@@ -128,13 +128,6 @@ pub(crate) struct SentRow {
 }
 
 impl Peer {
-    /// Returns whether it would miss that a frame is of a newer version. Each release that knows long frames notices
-    /// that by itself.
-    pub(super) fn takes_for_damage(&self, frame: &[u8]) -> bool {
-        let is_early = |open: &Open| open.features & Open::LONG_FRAMES == 0;
-        frame[0] > Open::VERSION && self.kind != LinkKind::Hint && self.open.as_ref().is_some_and(is_early)
-    }
-
     /// Creates the state of a link that has just come up. The peer is trusted as a server until the driver limits it.
     pub(crate) fn new(kind: LinkKind, config: &Config, seed: u64, now: Steady) -> Self {
         Self {

@@ -9,10 +9,10 @@ use crdt_core::clocks::DotSet;
 
 use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};
-use crate::primitives::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
+use crate::primitives::{Config, Event, LinkKind, Open, Opening, PeerId, Ticket};
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
+use crate::wire::{Answer, Message, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.
 const QUESTIONS_BYTES_MAX: usize = 1_024;
@@ -188,11 +188,6 @@ impl<S: Model> Links<S> {
             return;
         };
 
-        // A peer with an early version of this library would take a frame of a newer one for a damaged frame.
-        if link.takes_for_damage(&frame) {
-            return self.ask_for_update(events, peer);
-        }
-
         let bytes = frame.len() + rest.iter().map(Vec::len).sum::<usize>();
 
         // `pieces` is a stack, so the frames go in backwards: `frame` leaves first, and then `rest` in order.
@@ -209,19 +204,6 @@ impl<S: Model> Links<S> {
 
         // The frame is too long for one datagram, so it is cut into several.
         crate::wire::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
-    }
-
-    /// Ends a link in place of a frame that its peer is too old to read, and tells the peer to update. Sending the
-    /// frame without the new entries would say that they were removed.
-    fn ask_for_update(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
-        // Drop all that is queued for the peer, as it may refer to ids and bytes of the frame that is not sent.
-        self.ready.retain(|(to, _)| *to != peer);
-        self.held.retain(|held| held.peer != peer);
-        self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held_bytes));
-        let reason = RefuseReason::Version;
-        let detail = Refuse::NEWER_TYPE.to_owned();
-        self.ready.push_front((peer, Message::Refuse(Refuse { reason, kind: 0, detail })));
-        self.close_link(events, peer, reason);
     }
 }
 

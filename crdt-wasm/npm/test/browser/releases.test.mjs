@@ -24,8 +24,8 @@ testDatabases(async (context) => {
 /** The kinds of frames. */
 const [OPEN, REFUSE] = [0, 1];
 
-for (const release of RELEASES) {
-  test(`the relay ${release === UNCHECKED ? "names the version when it refuses" : "answers"} the first frames of ${release}`, async (context) => {
+for (const release of RELEASES.filter((release) => release !== UNCHECKED)) {
+  test(`the relay answers the first frames of ${release}`, async (context) => {
     const relay = await startRelay();
     context.after(relay.stop);
     const socket = new WebSocket(relay.url, ["crdt.v1"]);
@@ -35,10 +35,8 @@ for (const release of RELEASES) {
     socket.on("close", (code, reason) => (closed = `${code} ${reason}`));
     await once(socket, "open");
     for (const frame of fixture(release, "bytes").greeting) socket.send(bytesOf(frame));
-    await until(() => closed || (release !== UNCHECKED && kinds.includes(OPEN)));
-    // That release shows the reason of a closed socket, but not after a Refuse, and not with the code 4001.
+    await until(() => closed || kinds.includes(OPEN));
     assert.ok(!kinds.includes(REFUSE));
-    if (release === UNCHECKED) assert.match(closed, /^(?!4001).*version/);
-    else assert.equal(closed, undefined);
+    assert.equal(closed, undefined);
   });
 }
