@@ -59,28 +59,25 @@ use crate::wire::{CancelReason, Message, RepairId};
 use context::{ContentDigest, Context};
 use exchange::{Exchange, Step};
 use link::Link;
-use permits::ANSWERS_WITHIN;
+use permits::{ANSWERS_WITHIN, Permit};
 use snapshot::{PeerSnapshot, Snapshot};
 use stage::Staged;
 
 /// All repairs of one replica: one per peer at a time.
 ///
-/// At most `repairs_max` run at once, because each may hold many entries. A repair takes one of these slots when the
-/// peer answers, so a peer that never does costs only a Hello. A peer that finds all slots taken waits, and hears a
-/// Hello when its turn comes. Every second slot goes to the newest link, so that a crowd of idle peers does not delay a newcomer
-/// for long. The others go to the peer that has waited longest, so that a steady flow of new links shuts nobody out.
+/// Only those with a [`Permit`] buffer entries.
 #[derive(Clone, Debug)]
 pub struct Repairs<S: Model> {
     /// The repairs that are under way.
     open: Few<PeerId, Exchange<S>>,
-    /// Peers that asked or answered while all slots were taken, in the order in which they came.
+    /// Peers that asked or answered while all permits were taken, in the order in which they came.
     waiting: Vec<PeerId>,
-    /// The peer that was taken from `waiting` and has the next slot.
-    turn: Option<PeerId>,
-    /// Whether the next slot goes to the peer that has waited longest.
+    /// The peer that was taken from `waiting` and the permit for its next repair.
+    turn: Option<(PeerId, Permit)>,
+    /// Whether the next permit goes to the peer that has waited longest.
     favours_oldest: bool,
-    /// When to check again whether a slot can be freed, while a peer waits.
-    recheck_slots_at: Option<Steady>,
+    /// When to check again whether a permit can be freed, while a peer waits.
+    recheck_permits_at: Option<Steady>,
     /// The state of each link that outlives a single repair.
     links: Few<PeerId, Link>,
     /// The entries of transfers and of interrupted repairs.
@@ -109,7 +106,7 @@ impl<S: Model> Repairs<S> {
             waiting: Vec::new(),
             turn: None,
             favours_oldest: false,
-            recheck_slots_at: None,
+            recheck_permits_at: None,
             links: Few::new(),
             staged: Staged::new(data, seed),
             // A multiplicative hash spreads the seed over the 14 bits of an id.
@@ -253,19 +250,19 @@ impl<S: Model> Repairs<S> {
         })
     }
 
-    /// Returns three figures that the simulator checks against the limits: the slots in use, the bytes of entries that
+    /// Returns three figures that the simulator checks against the limits: the permits in use, the bytes of entries that
     /// the largest open repair has buffered, and the staged bytes.
     #[cfg(feature = "sim")]
     pub(crate) fn load(&self) -> (usize, usize, usize) {
         let heaviest = self.open.values().map(Exchange::bytes).max().unwrap_or(0);
-        (self.slots_taken(), heaviest, self.staged.amount().bytes)
+        (self.permits_taken(), heaviest, self.staged.amount().bytes)
     }
 
     /// When [`timeout`](Self::timeout) wants to be called.
     #[must_use]
     pub fn deadline(&self) -> Option<Steady> {
         let idle = self.open.values().map(Exchange::deadline);
-        idle.chain(self.staged.deadline()).chain(self.recheck_slots_at).min()
+        idle.chain(self.staged.deadline()).chain(self.recheck_permits_at).min()
     }
 
     /// Runs `f` with the context for one step of a repair with this peer. Creates the state of the link if it is new.
@@ -318,11 +315,11 @@ impl<S: Model> Repairs<S> {
         exchange.heard = view.now.steady;
         exchange.bytes_received = exchange.bytes_received.saturating_add(frame_bytes);
 
-        // A repair takes its slot with the first answer that does not end it. A transfer needs none.
-        let needs_slot = !exchange.has_slot && exchange.transfer(peer).is_none();
-        if needs_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
-            exchange.has_slot = self.try_take_slot(peer, view, out);
-            if !exchange.has_slot {
+        // A repair takes its permit with the first answer that does not end it. A transfer needs none.
+        let needs_permit = exchange.permit.is_none() && exchange.transfer(peer).is_none();
+        if needs_permit && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
+            exchange.permit = self.try_take_permit(peer, view, out);
+            if exchange.permit.is_none() {
                 return self.apply_step(peer, exchange, Step::Cancel(CancelReason::Busy), view, out);
             }
         }
@@ -343,8 +340,8 @@ impl<S: Model> Repairs<S> {
         }
 
         self.staged.expire(view.now.steady, out);
-        if self.recheck_slots_at.is_some_and(|due| due <= view.now.steady) {
-            self.recheck_slots_at = (!self.waiting.is_empty()).then_some(view.now.steady + ANSWERS_WITHIN);
+        if self.recheck_permits_at.is_some_and(|due| due <= view.now.steady) {
+            self.recheck_permits_at = (!self.waiting.is_empty()).then_some(view.now.steady + ANSWERS_WITHIN);
         }
     }
 

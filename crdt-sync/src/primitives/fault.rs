@@ -142,8 +142,8 @@ pub enum Fault {
     VotersBesideState,
     /// A store that has lost rows is opened as if it were whole. (`NotDeleted`.)
     DamageUnnoticed,
-    /// A repair takes its slot before the peer has answered. (`Served`.)
-    SlotBeforeAnswer,
+    /// A repair takes its permit before the peer has answered. (`Served`.)
+    PermitBeforeAnswer,
     /// The hash of a peer's content is not compared, so two edits under one dot stay unnoticed. (`Told`.)
     ContentUnread,
     /// A replica does not look whether a peer has dots that it has shown nobody. (`Told`.)

@@ -1,10 +1,7 @@
 //! Ends repairs: after success, by cancellation from either side, or when the link goes down.
 //!
-//! A repair that is given up merges nothing. The entries that it has received go to the *stage*, so that the next
+//! A repair that is given up merges nothing. The entries that it has received go to the stage, so that the next
 //! repair need not fetch them again.
-//!
-//! An `Exchange` is one repair, and a `Step` is the result of its last input. A running repair holds one of a limited
-//! number of *slots*. Its *tier* is the method by which it has succeeded, or `None` if it has failed.
 
 use super::exchange::{Exchange, Step};
 use super::{RepairAction, Repairs, View};
@@ -18,7 +15,7 @@ impl<S: Model> Repairs<S> {
     pub(super) fn apply_step(
         &mut self,
         peer: PeerId,
-        exchange: Exchange<S>,
+        mut exchange: Exchange<S>,
         step: Step,
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
@@ -61,15 +58,15 @@ impl<S: Model> Repairs<S> {
                 }
             }
             Step::CancelledByPeer(reason) => {
-                let has_slot = exchange.has_slot;
+                let permit = exchange.permit.take();
                 let started = exchange.started;
                 let bytes_received = exchange.bytes_received;
                 let is_staged = self.give_up(peer, exchange, view, out);
                 match reason {
-                    // A large repair comes in parts, so open another for the next part. It inherits the slot, and also
-                    // the start time and the byte count, by which a slow peer can lose that slot.
+                    // A large repair comes in parts, so open another for the next part. It inherits the permit, and also
+                    // the start time and the byte count, by which a slow peer can lose that permit.
                     CancelReason::Partial if is_staged => {
-                        self.send_hello(peer, has_slot, view, out);
+                        self.send_hello(peer, permit, view, out);
                         if let Some(next) = self.open.get_mut(&peer) {
                             next.started = started;
                             next.bytes_received = bytes_received;

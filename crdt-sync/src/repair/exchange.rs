@@ -26,6 +26,7 @@ use std::sync::Arc;
 use crdt_core::clocks::DotSet;
 
 use super::incoming::Incoming;
+use super::permits::Permit;
 use super::send::{Sender, SentSketch, Stop};
 use super::stage::Amount;
 use super::transfer::{Download, Upload};
@@ -49,8 +50,7 @@ pub(super) struct Exchange<S: Model> {
     pub(super) heard: Steady,
     /// The bytes of the frames that the peer has sent after its Hello.
     pub(super) bytes_received: usize,
-    /// Whether it holds one of the slots that limit how many repairs run at once.
-    pub(super) has_slot: bool,
+    pub(super) permit: Option<Permit>,
     /// How often this side has answered a hello by asking for a summary.
     summary_requests: u8,
     /// Whether this side has replied that it has nothing new.
@@ -129,7 +129,7 @@ impl<S: Model> Exchange<S> {
         self.heard + self.idle_max
     }
 
-    /// Creates an exchange that begins now in this phase, without a slot.
+    /// Creates an exchange that begins now in this phase, without a permit.
     fn new(id: RepairId, snapshot: Snapshot, phase: Phase<S>, cx: &Context<'_, '_, S>) -> Self {
         let opened_here = matches!(phase, Phase::Opened { .. });
         let now = cx.view.now.steady;
@@ -141,7 +141,7 @@ impl<S: Model> Exchange<S> {
             opened_here,
             heard: now,
             bytes_received: 0,
-            has_slot: false,
+            permit: None,
             summary_requests: 0,
             is_reply_empty: false,
             idle_max,
@@ -287,7 +287,7 @@ impl<S: Model> Exchange<S> {
             Stop::Transfer(dots) => {
                 // It holds no entries from now on, so a long download keeps nobody else waiting.
                 self.phase = Phase::Uploading(Upload::begin(self.id, dots, cx));
-                self.has_slot = false;
+                self.permit = None;
                 Step::Continue
             }
         }
@@ -499,7 +499,7 @@ impl<S: Model> Exchange<S> {
         }
     }
 
-    /// Returns whether the repair waits for the peer, and not for the disk here. Only then can it lose its slot for the
+    /// Returns whether the repair waits for the peer, and not for the disk here. Only then can it lose its permit for the
     /// peer's silence.
     pub(super) fn awaits_peer(&self) -> bool {
         !matches!(self.phase, Phase::Committing { .. })

@@ -2,7 +2,7 @@
 //!
 //! A *repair* is an anti-entropy session with one peer. A large one first sends its entries ahead, in a *transfer* or
 //! in *parts*, into the receiver's *stage*, where they wait to be merged. A running repair holds one of a limited
-//! number of *slots*.
+//! number of *permits*.
 
 use std::collections::VecDeque;
 
@@ -56,8 +56,8 @@ pub(super) struct Link {
     pub(super) hellos: Allowance,
     /// When the link came up.
     pub(super) since: Steady,
-    /// How often in a row the peer has lost its slot for being silent or slow.
-    pub(super) slots_wasted: u32,
+    /// How often in a row the peer has lost its permit for being silent or slow.
+    pub(super) permits_wasted: u32,
 }
 
 impl Link {
@@ -81,7 +81,7 @@ impl Link {
             needs_stage: false,
             hellos: Allowance::new(now),
             since: now,
-            slots_wasted: 0,
+            permits_wasted: 0,
         }
     }
 
@@ -89,7 +89,7 @@ impl Link {
     /// so `saves_trips` ends too.
     pub(super) fn succeed(&mut self) {
         self.min_plan = Plan::Ask;
-        self.slots_wasted = 0;
+        self.permits_wasted = 0;
         self.saves_trips = false;
         self.given = DotSet::new();
         self.transfers = 0;

@@ -1,13 +1,11 @@
 //! Opens repairs: sends the Hello that begins one, and decides how to answer the Hello of a peer.
 //!
 //! A Hello has the id of the repair and hashes of the opener's state, so equal replicas need only one answer. Otherwise
-//! the repair needs one of the limited *slots*. There is one repair per peer at a time: if both sides open one at once,
+//! the repair needs a [`Permit`]. There is one repair per peer at a time: if both sides open one at once,
 //! the lower id goes on.
-//!
-//! A *summary* lists the dots that the opener has received, so that the peer can answer with what it lacks. `faulty!`
-//! is false outside tests, where it switches on a deliberate bug.
 
 use super::exchange::{Comparison, Exchange, Step};
+use super::permits::Permit;
 use super::{RepairAction, Repairs, View};
 use crate::model::{Model, StateOps as _};
 use crate::primitives::{PeerId, RepairTier};
@@ -21,29 +19,34 @@ impl<S: Model> Repairs<S> {
             return;
         }
 
-        // A peer that has waited for a slot has it from the start.
-        let has_slot = self.turn.take() == Some(peer);
-        self.send_hello(peer, has_slot, view, out);
+        // A peer that has waited for a permit has it from the start.
+        let permit = match self.turn.take() {
+            Some((next, permit)) if next == peer => Some(permit),
+            _ => None,
+        };
+        self.send_hello(peer, permit, view, out);
     }
 
-    /// Begins a repair under a new id and sends its Hello. `has_slot` says that a slot was reserved for it.
+    /// Begins a repair under a new id and sends its Hello. `permit` is one that was reserved for it.
     pub(super) fn send_hello(
         &mut self,
         peer: PeerId,
-        has_slot: bool,
+        permit: Option<Permit>,
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) {
         let content = self.take_content_hash_turn(view).then(|| view.state.content_digest());
         let repair = self.next_id();
 
-        // The peer answers a summary with its entries, which need a slot here. So while all slots are taken, the Hello
+        // The peer answers a summary with its entries, which need a permit here. So while all permits are taken, the Hello
         // has no summary, and gets only a short answer.
-        let without_summary = self.slots_taken() >= view.config.limits.repairs_max;
+        let without_summary = self.permits_taken() >= view.config.limits.repairs_max;
         let mut exchange =
             self.with_context(peer, view, out, |cx| Exchange::open(repair, content, without_summary, cx));
-        // Another peer may have taken the slot since this one got its turn.
-        exchange.has_slot = !without_summary && (has_slot || faulty!(view.config, SlotBeforeAnswer));
+        // Another peer may have taken the permit since this one got its turn.
+        if !without_summary {
+            exchange.permit = if faulty!(view.config, PermitBeforeAnswer) { Some(Permit) } else { permit };
+        }
         self.open.insert(peer, exchange);
     }
 
@@ -67,7 +70,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Handles a peer's Hello: resolves a clash with the repair that is open, and then declines it, ends it because
-    /// both sides are equal, or takes a slot and answers it.
+    /// both sides are equal, or takes a permit and answers it.
     pub(super) fn handle_hello(
         &mut self,
         peer: PeerId,
@@ -128,8 +131,8 @@ impl<S: Model> Repairs<S> {
             return;
         }
 
-        exchange.has_slot = self.try_take_slot(peer, view, out);
-        if !exchange.has_slot {
+        exchange.permit = self.try_take_permit(peer, view, out);
+        if exchange.permit.is_none() {
             return self.apply_step(peer, exchange, Step::Cancel(CancelReason::Busy), view, out);
         }
 

@@ -96,7 +96,7 @@ pub enum Check {
     /// If two acknowledged edits share a dot, some replica reports a clash, unless only pages had the earlier edit and
     /// some page has restarted. One report counts for the whole run.
     Told,
-    /// Links that only introduce themselves take no repair slot from anybody.
+    /// Links that only introduce themselves take no repair's permit from anybody.
     Served,
     /// A store that a replica wrote opens again.
     Opens,

@@ -235,7 +235,7 @@ fn rows() -> Vec<Row> {
         row("checks of frames", Fault::CheckUnread, Intact).when(damaging),
         row("oracle", Fault::CheckUnread, Reads).blind(&[Intact, Effect, Peace, Unchanged]).when(damaging),
         row("damaged stores", Fault::DamageUnnoticed, Check::NotDeleted),
-        row("rude links", Fault::SlotBeforeAnswer, Check::Served),
+        row("rude links", Fault::PermitBeforeAnswer, Check::Served),
         row("sessions", Fault::StrictTest, Honest).when(served),
         row("sessions", Fault::TokenReplaced, ReadYourWrites).when(served_slowly),
         row("sessions", Fault::VersionBeforeValue, MonotonicReads).when(served_slowly),

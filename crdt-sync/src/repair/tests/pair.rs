@@ -179,14 +179,14 @@ fn two_repairs_with_the_same_name_do_not_wait_for_each_other() {
 }
 
 #[test]
-fn a_turn_that_was_not_used_at_once_gives_no_second_slot() {
+fn a_turn_that_was_not_used_at_once_gives_no_second_permit() {
     let mut world = World::<OrSet<u64>>::new(3, |config| config.limits.repairs_max = 1);
     world.nodes[0].repairs.turn = Some(crate::primitives::PeerId(1));
     world.edit(2, |set| _ = set.insert(2_u64));
     world.open(2, 0);
     world.deliver(2, 0);
     world.open(0, 1);
-    assert_eq!(world.nodes[0].repairs.slots_taken(), 1);
+    assert_eq!(world.nodes[0].repairs.permits_taken(), 1);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
 use crate::wire::{FrameWriter, Message, with_check};
 
-/// More links than a replica has repair slots.
+/// More links than a replica has permits for repairs.
 const CROWD: u128 = 10;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
@@ -49,11 +49,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     }
 
     /// Links many strangers to a replica, which introduce themselves and then stay silent for `ms` milliseconds. Checks
-    /// that they take none of its limited slots for repairs. Their ids are the lowest, so it is up to the replica to
+    /// that they take none of its limited permits for repairs. Their ids are the lowest, so it is up to the replica to
     /// open a repair with each.
     pub(super) fn crowd(&mut self, node: usize, ms: u64) -> Result<(), Violation> {
-        let slots = |world: &Self| world.replica(node).map(|replica| replica.load().repairs);
-        let Some(before) = slots(self) else { return Ok(()) };
+        let permits = |world: &Self| world.replica(node).map(|replica| replica.load().repairs);
+        let Some(before) = permits(self) else { return Ok(()) };
         let config = Config { role: Role::Tab, ..self.profile.config.clone() };
         let mut peers = Vec::new();
         for id in 1..=CROWD {
@@ -67,9 +67,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             peers.push(peer);
         }
 
-        let after = slots(self).unwrap_or(0);
+        let after = permits(self).unwrap_or(0);
         Check::Served
-            .holds(after <= before, || format!("silent links hold {} slots of replica {node}", after - before))?;
+            .holds(after <= before, || format!("silent links hold {} permits of replica {node}", after - before))?;
         self.run(ms)?;
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
