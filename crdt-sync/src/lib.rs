@@ -159,7 +159,7 @@ pub mod monitoring {
 pub mod store {
     #[cfg(feature = "redb")]
     pub use crate::backends::redb::Rescued;
-    pub use crate::persistence::{Batch, FormerId, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
+    pub use crate::persistence::{Batch, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
     pub use crate::primitives::{StorageError, StorageFault};
 }
 

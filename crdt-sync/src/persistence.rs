@@ -179,6 +179,7 @@ pub struct Meta {
     pub stable: DotSet,
     /// The id that the replica used before the computer was restarted. It is kept until a peer has confirmed that this
     /// store is not an older copy.
+    #[doc(hidden)]
     pub former: Option<FormerId>,
     /// Ids lent to browser tabs: with the counter of the last dot if the id was returned, with `None` while a tab may
     /// write under it.
@@ -188,8 +189,10 @@ pub struct Meta {
     pub unshown: DotSet,
     /// The last openings of this store, oldest first, each with the last counter of its id when it began. A row with the
     /// nonce 0 is an earlier id of this store, with its last counter.
+    #[doc(hidden)]
     pub openings: Vec<Opening>,
     /// Openings of other stores, each with the last counter that it was heard to have. A row with the nonce 0 only names a peer.
+    #[doc(hidden)]
     pub heard: Vec<Opening>,
 }
 

@@ -45,14 +45,13 @@ mod transfer;
 mod view;
 
 pub(crate) use crate::wire::join_frontiers;
-pub use action::RepairAction;
+pub(crate) use action::RepairAction;
 pub(crate) use stage::Amount;
 pub(crate) use view::{LogIndex, View};
 
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::dot_store::DotStore;
 
-use crate::model::{DataType, Model, data_type};
+use crate::model::{DataType, Model};
 use crate::primitives::few::Few;
 use crate::primitives::{Config, Now, PeerId, Plan, Steady, Transfer};
 use crate::wire::{CancelReason, Message, RepairId};
@@ -67,7 +66,7 @@ use stage::Staged;
 ///
 /// Only those with a [`Permit`] buffer entries.
 #[derive(Clone, Debug)]
-pub struct Repairs<S: Model> {
+pub(crate) struct Repairs<S: Model> {
     /// The repairs that are under way.
     open: Few<PeerId, Exchange<S>>,
     /// Peers that asked or answered while all permits were taken, in the order in which they came.
@@ -90,17 +89,9 @@ pub struct Repairs<S: Model> {
     content: Option<ContentDigest>,
 }
 
-impl<S: DotStore> Repairs<S> {
-    /// Starts without repairs. The seed makes names of repairs differ from a peer's, and keys hash tables.
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self::of(data_type::<S, S>(), seed)
-    }
-}
-
 impl<S: Model> Repairs<S> {
-    /// Starts without repairs, for data of this type.
-    pub(crate) fn of(data: DataType<S>, seed: u64) -> Self {
+    /// Starts without repairs. The seed makes the ids of repairs differ from a peer's, and keys hash tables.
+    pub(crate) fn new(data: DataType<S>, seed: u64) -> Self {
         Self {
             open: Few::new(),
             waiting: Vec::new(),
@@ -117,12 +108,12 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Restores the staged entries that a store has kept from an interrupted repair.
-    pub fn restore(&mut self, rows: &[(Dot, Vec<u8>)], config: &Config, now: Now) {
+    pub(crate) fn restore(&mut self, rows: &[(Dot, Vec<u8>)], config: &Config, now: Now) {
         self.staged.restore(rows, now.steady + config.timing.staged_for);
     }
 
     /// One end of this link only reads: repairs with this peer end as soon as that end has what the other one has.
-    pub fn make_one_way(&mut self, peer: PeerId, now: Steady) {
+    pub(crate) fn make_one_way(&mut self, peer: PeerId, now: Steady) {
         self.links.get_or_insert_with(peer, || Link::new(now)).one_way = true;
     }
 
@@ -234,7 +225,7 @@ impl<S: Model> Repairs<S> {
 
     /// Whether a repair with this peer is under way.
     #[must_use]
-    pub fn is_open(&self, peer: PeerId) -> bool {
+    pub(crate) fn is_open(&self, peer: PeerId) -> bool {
         self.open.contains_key(&peer)
     }
 
@@ -260,7 +251,7 @@ impl<S: Model> Repairs<S> {
 
     /// When [`timeout`](Self::timeout) wants to be called.
     #[must_use]
-    pub fn deadline(&self) -> Option<Steady> {
+    pub(crate) fn deadline(&self) -> Option<Steady> {
         let idle = self.open.values().map(Exchange::deadline);
         idle.chain(self.staged.deadline()).chain(self.recheck_permits_at).min()
     }
@@ -278,7 +269,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Takes in a message of kinds 8 to 17 or 40 to 42, whose frame was that long. Others are ignored.
-    pub fn handle(
+    pub(crate) fn handle(
         &mut self,
         peer: PeerId,
         message: Message<S>,
@@ -329,7 +320,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Gives up repairs in which nothing was heard for long.
-    pub fn timeout(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn timeout(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let idle = |exchange: &Exchange<S>| view.now.steady >= exchange.deadline();
         let late: Vec<PeerId> =
             self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).collect();
@@ -346,7 +337,13 @@ impl<S: Model> Repairs<S> {
     }
 
     /// The commit of this repair is durable.
-    pub fn committed(&mut self, peer: PeerId, repair: RepairId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn committed(
+        &mut self,
+        peer: PeerId,
+        repair: RepairId,
+        view: &View<'_, S>,
+        out: &mut Vec<RepairAction<S>>,
+    ) {
         let Some(mut exchange) = self.open.remove(&peer) else { return };
         if exchange.id != repair {
             self.open.insert(peer, exchange);

@@ -59,7 +59,7 @@
 
 pub use crate::persistence::{Fetch, Persist};
 pub use crate::primitives::{
-    Call, EditError, FrameError, LinkKind, Now, OpenError, Opening, Outcome, Own, PeerId, Steady, Ticket, Wall,
+    Call, EditError, FrameError, LinkKind, Now, OpenError, Outcome, Own, PeerId, Steady, Ticket, Wall,
 };
 pub use crate::replica::{Replica, Session, SessionError, Transmit, Unsent};
 pub use crate::wire::{DeltaCodec, ParcelError};

@@ -1,7 +1,6 @@
 //! The messages of the protocol, and the parts that make them, for tests, benchmarks and the fuzzer.
 
-pub use crate::primitives::{Ballot, Open, Plan};
-pub use crate::repair::{RepairAction, Repairs};
+pub use crate::primitives::{Ballot, Open, Opening, Plan};
 #[cfg(feature = "drive")]
 pub use crate::wire::GroupMessage;
 pub use crate::wire::{

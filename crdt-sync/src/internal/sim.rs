@@ -7,4 +7,5 @@ pub use crate::sim::chance::Chance;
 pub use crate::sim::disk::Marker;
 pub use crate::sim::sample::{Household, HouseholdOp};
 pub use crate::sim::schedule::{hunt, run_erased, survey};
+pub use crate::sim::step::{Damage, Hostile};
 pub use crate::sim::world::World;

@@ -261,10 +261,9 @@ impl Default for Timing {
 
 /// Limits on what a replica accepts, keeps and sends. The defaults suit most applications.
 ///
+/// Write `Limits { links_max: 500, ..Limits::default() }`, as the fields that only tune the protocol are not listed here.
 /// The limits on the contents of messages must be the same at all replicas of a scope. `PROTOCOL.md` lists them, with
 /// all defaults.
-///
-/// Many limits count *runs*: a set of dots stores consecutive dots of one replica as one run.
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// Bytes of one frame, and so the most that an unknown peer can make this replica buffer. Default: 1 MiB.
@@ -281,33 +280,46 @@ pub struct Limits {
     pub record_dots_max: u64,
     /// The size in bytes at which a record is closed before [`flush_after`](Timing::flush_after) has passed. With the
     /// default of 1,200, a record fits a datagram.
+    #[doc(hidden)]
     pub flush_bytes: usize,
     /// Records in one frame.
+    #[doc(hidden)]
     pub push_records_max: usize,
     /// Entries in one frame. The size of a frame does not bound them, because one byte can encode sixteen entries.
+    #[doc(hidden)]
     pub frame_entries_max: u64,
     /// Bytes of memory for field names in one frame or record, if the Rust type of its structs is not known here.
+    #[doc(hidden)]
     pub copied_bytes_max: u64,
     /// Replicas in one set of dots. The default allows sets of up to 2 MiB in memory.
+    #[doc(hidden)]
     pub set_replicas_max: usize,
     /// Runs in one set of dots.
+    #[doc(hidden)]
     pub set_runs_max: usize,
     /// Replica ids in one frame, and ids that a stream link remembers to abbreviate them. The default uses up to 1 MiB for each link.
+    #[doc(hidden)]
     pub dictionary_ids_max: usize,
     /// How far a dot's counter may exceed the highest known one of its replica. Without this limit, one forged dot
     /// could use up all counters of a replica id.
+    #[doc(hidden)]
     pub counter_jump_max: u64,
     /// Protocol extensions in one frame or record.
+    #[doc(hidden)]
     pub extensions_max: usize,
     /// Bytes of these extensions. Replicas forward them without understanding them.
+    #[doc(hidden)]
     pub extension_bytes_max: usize,
     /// Dots in a record's list of the edits that it was based on. It needs one for each replica that writes at the same
     /// time. A record that needs more is not pushed, and a repair delivers it seconds later.
+    #[doc(hidden)]
     pub after_dots_max: usize,
     /// Records of one writer that wait for earlier edits to arrive. Further ones are dropped. That is safe: they were
     /// not acknowledged, so they are sent again.
+    #[doc(hidden)]
     pub inbox_records_max: usize,
     /// Bytes of waiting records of all writers, counted as for [`staged_bytes_max`](Self::staged_bytes_max).
+    #[doc(hidden)]
     pub inbox_bytes_max: usize,
     /// Bytes of messages to peers that wait until the disk has flushed. Above it, edits are refused with
     /// [`Busy`](crate::sans_io::EditError::Busy). Default: 8 MiB.
@@ -329,12 +341,16 @@ pub struct Limits {
     /// The age at which a record is dropped from the log. Default: 7 days.
     pub log_age_max: Duration,
     /// Runs of dots in one request for missing records.
+    #[doc(hidden)]
     pub want_runs_max: usize,
     /// Bytes of the answer to such a request. The peer asks again for the rest.
+    #[doc(hidden)]
     pub want_bytes_max: usize,
     /// Bytes of a set of live dots in a repair. If the set is larger, the repair sends the whole state.
+    #[doc(hidden)]
     pub live_set_bytes_max: usize,
     /// A repair sends a state of up to this size in bytes whole: finding out what differs would cost about as much.
+    #[doc(hidden)]
     pub whole_bytes_max: usize,
     /// Repairs that run at the same time. A repair counts from the peer's first answer.
     pub repairs_max: usize,
@@ -355,28 +371,35 @@ pub struct Limits {
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
     /// Cells of a sketch in one frame.
+    #[doc(hidden)]
     pub window_cells_max: usize,
     /// Links that are up at the same time. Default: 256.
     pub links_max: usize,
     /// Replicas whose acknowledgements are tracked.
+    #[doc(hidden)]
     pub roster_max: usize,
     /// Runs of dots in all tracked acknowledgements together. The default uses up to 16 MiB. Above it, new
     /// acknowledgements are not noted, which is safe: it only delays [`Event::Stable`](crate::Event::Stable).
     /// Among more than 1,024 writers, most of what replicas have in common counts once.
+    #[doc(hidden)]
     pub roster_runs_max: usize,
     /// Retired replicas, at 24 bytes each.
+    #[doc(hidden)]
     pub retired_max: usize,
     /// Replica ids that this replica lends to browser tabs at the same time.
+    #[doc(hidden)]
     pub lent_ids_max: usize,
     /// Dots in a token. If it would need more, the replica makes an edit that covers them all. Default: 16.
     pub token_dots_max: usize,
     /// Runs of dots in a question to another replica, and in its answer.
+    #[doc(hidden)]
     pub ask_dots_max: usize,
     /// Calls that wait for their answers, and questions of peers that wait for theirs. Default: 4,096 of each.
     pub calls_max: usize,
     /// How far, in milliseconds, a peer's clock may be ahead for this replica's timestamps to follow it. Default: 500.
     pub skew_ms_max: u64,
     /// Bad frames on one link after which it is closed. Default: 3.
+    #[doc(hidden)]
     pub strikes_max: u32,
 }
 

@@ -41,7 +41,7 @@ pub enum FrameError {
     /// A message of this kind is not allowed at this point: the peer has not introduced itself, or the link is not up.
     OutOfTurn(u8),
     /// A dot's counter is implausibly high: above the highest known one of its replica by more than
-    /// [`counter_jump_max`](crate::Limits::counter_jump_max).
+    /// `counter_jump_max`.
     CounterJump,
     /// The replica has closed this link and accepts nothing more from it.
     Closed,

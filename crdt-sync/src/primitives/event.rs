@@ -164,7 +164,7 @@ pub enum Event {
         /// The link.
         peer: PeerId,
     },
-    /// A frame was refused and not applied. After [`strikes_max`](crate::Limits::strikes_max) bad frames, a stream
+    /// A frame was refused and not applied. After `strikes_max` bad frames, a stream
     /// or datagram link is closed.
     BadFrame {
         /// The link on which the frame arrived.

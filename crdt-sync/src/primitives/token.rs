@@ -248,7 +248,7 @@ pub enum TokenError {
         found: ScopeId,
     },
     /// The token names an edit with an implausibly high counter, above the highest known one of its replica by more than
-    /// [`counter_jump_max`](crate::Limits::counter_jump_max). Nobody made such an edit, so nobody should wait for it.
+    /// `counter_jump_max`. Nobody made such an edit, so nobody should wait for it.
     Corrupt,
     /// The token is of this newer version. Leave it with the client, and ask a replica that was updated.
     Newer(u8),

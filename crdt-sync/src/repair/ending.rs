@@ -142,7 +142,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Gives up the repair with this peer, if there is one; what came is staged. What is remembered of the link stays.
-    pub fn drop_open(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn drop_open(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
             self.remember_ended(peer, &exchange, view, out);
             self.give_up(peer, exchange, view, out);
@@ -151,7 +151,7 @@ impl<S: Model> Repairs<S> {
 
     /// Gives up the repair because the log could not serve the records that it asked for. The next one does without the
     /// log.
-    pub fn log_failed(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn log_failed(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
             self.with_context(peer, view, out, |cx| cx.link.min_plan = Plan::Sketch);
             self.apply_step(peer, exchange, Step::Cancel(CancelReason::Incomplete), view, out);
@@ -159,7 +159,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Ends the repair on a link that is down, stages its entries, and forgets the link.
-    pub fn peer_down(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn peer_down(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
             self.give_up(peer, exchange, view, out);
         }

@@ -13,7 +13,7 @@ use crate::wire::{CancelReason, Hello, Message, RepairId};
 
 impl<S: Model> Repairs<S> {
     /// Opens a repair with a peer, unless there is one.
-    pub fn open(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    pub(crate) fn open(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let resting = self.links.get(&peer).is_some_and(|link| link.is_resting(view.now.steady));
         if resting || self.is_open(peer) {
             return;

@@ -105,7 +105,7 @@ impl<S: Model> Repairs<S> {
 
     /// Returns a peer that waits for a permit and can have one now: [`open`](Self::open) a repair with it next. Among the
     /// newest links, those that let a permit lie idle come last.
-    pub fn next_in_turn(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> Option<PeerId> {
+    pub(crate) fn next_in_turn(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> Option<PeerId> {
         let for_newcomer = self.waiting.iter().any(|peer| self.is_newcomer(*peer));
         if self.waiting.is_empty() || !self.make_room(for_newcomer, view, out) {
             return None;

@@ -10,7 +10,7 @@ use crate::primitives::{Config, Now, PeerId};
 use crate::sketch::LiveSketch;
 
 /// What a repair asks the log.
-pub trait LogIndex {
+pub(crate) trait LogIndex {
     /// Whether each of these dots lies in a record of the log.
     fn holds(&self, dots: &DotSet) -> bool;
 
@@ -26,29 +26,29 @@ pub trait LogIndex {
 }
 
 /// The replica, as a repair sees it at one moment. The open record must be closed.
-pub struct View<'a, S: Model, C: ?Sized + StateOf<Model = S> = <S as Model>::State> {
+pub(crate) struct View<'a, S: Model, C: ?Sized + StateOf<Model = S> = <S as Model>::State> {
     /// Its state.
-    pub state: &'a C,
+    pub(crate) state: &'a C,
     /// The dots of the records that were applied.
-    pub received: &'a DotSet,
+    pub(crate) received: &'a DotSet,
     /// The newest of those dots in causal order.
-    pub frontier: &'a DotSet,
+    pub(crate) frontier: &'a DotSet,
     /// The sketch of what is live.
-    pub sketch: &'a LiveSketch,
+    pub(crate) sketch: &'a LiveSketch,
     /// The log.
-    pub log: &'a dyn LogIndex,
+    pub(crate) log: &'a dyn LogIndex,
     /// How many replicas are retired, and a hash of that table.
-    pub retired: (u64, u64),
+    pub(crate) retired: (u64, u64),
     /// All dots of the retired replicas. Summaries leave them out.
-    pub retired_dots: &'a Arc<DotSet>,
+    pub(crate) retired_dots: &'a Arc<DotSet>,
     /// The largest frame that the current peer accepts.
-    pub frame_bytes_max: usize,
+    pub(crate) frame_bytes_max: usize,
     /// How long the current peer may stay silent. It is short on links that lose frames.
-    pub idle_max: Duration,
+    pub(crate) idle_max: Duration,
     /// Whether frames to a peer still wait to be sent.
-    pub is_sending: &'a dyn Fn(PeerId) -> bool,
+    pub(crate) is_sending: &'a dyn Fn(PeerId) -> bool,
     /// Limits and intervals.
-    pub config: &'a Config,
+    pub(crate) config: &'a Config,
     /// The time.
-    pub now: Now,
+    pub(crate) now: Now,
 }

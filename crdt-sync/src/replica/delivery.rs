@@ -47,7 +47,7 @@ pub(super) struct Delivery<S: Model> {
 impl<S: Model> Delivery<S> {
     /// Creates empty queues, and restores the entries that interrupted repairs have left in the store.
     pub(super) fn open(data: DataType<S>, loaded: &Loaded, config: &Config, seed: u64, now: Now) -> Self {
-        let mut repairs = Repairs::of(data, seed);
+        let mut repairs = Repairs::new(data, seed);
         repairs.restore(&loaded.staged, config, now);
         Self {
             inbox: Inbox::new(),

@@ -1,7 +1,8 @@
 //! Strangers that send whatever comes to mind.
 
 use crate::{at, earn, met, play, settle};
-use crdt_sync::sim::{Hostile, Profile, Step};
+use crdt_sync::internal::sim::Hostile;
+use crdt_sync::sim::{Profile, Step};
 
 #[test]
 fn a_flood_of_bad_frames_changes_nothing_and_disturbs_nobody() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crdt_core::laws::op::{CounterOp, Either, MapOp, RegisterOp, SetOp, StampedOp};
 use crdt_sync::internal::messages::Plan;
-use crdt_sync::internal::sim::{HouseholdOp, Marker};
+use crdt_sync::internal::sim::{self, HouseholdOp, Marker};
 use crdt_sync::sans_io::LinkKind;
 use crdt_sync::sim::Step::{
     Backup, Borrow, Break, ClientRead, ClientWrite, Close, Commit, Courier, Crash, Crowd, Cut, CutOneWay, Damage, Edit,
@@ -14,7 +14,7 @@ use crdt_sync::sim::Step::{
     Restore, Retire, Rot, SlowDisk, Unpack, Vanish, Wait,
 };
 use crdt_sync::sim::{Profile, Schedule, Step, Topology};
-use crdt_sync::{Ack, Durability, Level, Mode, sim};
+use crdt_sync::{Ack, Durability, Level, Mode};
 
 /// What went wrong, and the schedule.
 pub(crate) type Stored<Op> = (&'static str, Schedule<Op>);

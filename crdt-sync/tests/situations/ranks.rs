@@ -6,9 +6,10 @@ use std::time::Duration;
 use crdt_core::clocks::DotSet;
 use crdt_core::{Delta, Merge as _, ReplicaId, Timestamp};
 use crdt_sync::access::{RefuseReason, Role};
+use crdt_sync::internal::messages::Opening;
 use crdt_sync::internal::messages::{Answer, Ask, Ballot, Fate, Message, Open, Plan, Refuse, SlotMessage, Verdict};
 use crdt_sync::internal::{Payload, Record};
-use crdt_sync::sans_io::{EditError, Opening, Outcome, Own, PeerId, Replica};
+use crdt_sync::sans_io::{EditError, Outcome, Own, PeerId, Replica};
 use crdt_sync::{Ack, Config, Event, Voters};
 
 use crate::net::{Net, Shop, Stranger};

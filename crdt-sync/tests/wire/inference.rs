@@ -6,7 +6,7 @@ use crdt_core::clocks::DotSet;
 use crdt_core::dot_store::DotStore;
 use crdt_core::{Causal, Delta, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::internal::messages::Message::Entries;
-use crdt_sync::internal::messages::{AskRights, Message, RepairAction, RepairId, Repairs};
+use crdt_sync::internal::messages::{AskRights, Message, RepairId};
 use crdt_sync::internal::{Payload, Record};
 use crdt_sync::sans_io::{Own, Replica, Unsent};
 
@@ -33,19 +33,19 @@ fn auto_traits_follow_from_those_of_the_store() {
     fn is_unwind_safe<T: UnwindSafe + RefUnwindSafe>() {}
 
     fn shared<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync>() {
-        is_shared::<(Replica<S>, Message<S>, Record<S>, Repairs<S>, RepairAction<S>)>();
+        is_shared::<(Replica<S>, Message<S>, Record<S>)>();
     }
     fn sent<S: DotStore<Entry: Send, Place: Send> + Send>() {
-        is_sent::<(Payload<S>, Record<S>, AskRights<S>, Unsent<S>, Repairs<S>, Delta<S>)>();
+        is_sent::<(Payload<S>, Record<S>, AskRights<S>, Unsent<S>, Delta<S>)>();
     }
     fn unpinned<S: DotStore<Entry: Unpin, Place: Unpin> + Unpin>() {
-        is_unpinned::<(Replica<S>, Message<S>, Repairs<S>)>();
+        is_unpinned::<(Replica<S>, Message<S>)>();
     }
     fn unwind_safe<S>()
     where
         S: DotStore<Entry: UnwindSafe + RefUnwindSafe, Place: UnwindSafe + RefUnwindSafe> + UnwindSafe + RefUnwindSafe,
     {
-        is_unwind_safe::<(Message<S>, Repairs<S>, Record<S>)>();
+        is_unwind_safe::<(Message<S>, Record<S>)>();
     }
     let _ = [shared::<OrSet<u64>>, sent::<OrSet<u64>>, unpinned::<OrSet<u64>>, unwind_safe::<OrSet<u64>>];
 }

@@ -304,7 +304,7 @@ pub fn messages() -> Vec<(&'static str, Message<Page>)> {
     .chain([("ask-for-rights", rights())])
     .chain([(
         "heard",
-        Message::Heard(crdt_sync::sans_io::Opening { replica: B, nonce: 0x0102_0304_0506_0708, last: 300 }),
+        Message::Heard(crdt_sync::internal::messages::Opening { replica: B, nonce: 0x0102_0304_0506_0708, last: 300 }),
     )])
     .collect()
 }

@@ -8,6 +8,7 @@ use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::dot_store::DotStore;
 use crdt_core::{Causal, Delta, Merge, ReplicaId, Writer};
 
+use crate::model::data_type;
 use crate::primitives::{Config, Mode, Now, PeerId, RepairTier, ScopeId};
 use crate::repair::{LogIndex, RepairAction, Repairs, View, join_frontiers};
 use crate::sketch::{LiveSketch, SketchKey};
@@ -133,7 +134,7 @@ impl<S: DotStore> World<S> {
                 frontier: DotSet::new(),
                 sketch: Arc::new(LiveSketch::new(SketchKey::of(&config))),
                 log: Served::default(),
-                repairs: Repairs::new(at as u64 * 1_000 + 17),
+                repairs: Repairs::new(data_type::<S, S>(), at as u64 * 1_000 + 17),
                 config,
                 retired_dots: Arc::default(),
             }
@@ -207,7 +208,7 @@ impl<S: DotStore> World<S> {
 
     fn with(&mut self, at: usize, f: impl FnOnce(&mut Repairs<S>, &View<'_, S>, &mut Vec<RepairAction<S>>)) {
         let mut out = Vec::new();
-        let mut repairs = core::mem::replace(&mut self.nodes[at].repairs, Repairs::new(0));
+        let mut repairs = core::mem::replace(&mut self.nodes[at].repairs, Repairs::new(data_type::<S, S>(), 0));
         f(&mut repairs, &self.nodes[at].view(self.now), &mut out);
         self.nodes[at].repairs = repairs;
         self.act(at, out);

@@ -9,6 +9,7 @@ use crdt_test_cases::few_or_full;
 use super::history::{Edited, Nested};
 use super::node::{Item, World};
 use super::random::Random;
+use crate::model::StateOps as _;
 use crate::primitives::{Config, Mode, Plan, RepairTier};
 use crate::repair::Repairs;
 use crate::wire::Message;
@@ -167,7 +168,9 @@ fn two_repairs_with_the_same_name_do_not_wait_for_each_other() {
         [0..0, 0..1, 1..2, 0..2].into_iter().flat_map(|writers| [(writers.clone(), 0), (writers, 1)])
     {
         let mut world = World::<OrSet<u64>>::new(2, |_| ());
-        world.nodes.iter_mut().for_each(|node| node.repairs = Repairs::new(7));
+        for node in &mut world.nodes {
+            node.repairs = Repairs::new(node.state.data_type(), 7);
+        }
         writers.for_each(|at| world.edit(at, |set| _ = set.insert(at as u64)));
         world.open(0, 1);
         world.open(1, 0);

@@ -321,7 +321,7 @@ impl<S: Model> Replica<S> {
     /// refuses edits.
     ///
     /// Call this before you close a tab. [`open`](Self::open) gives it a fresh id, so it can't return the lent one later.
-    /// That id then counts against [`lent_ids_max`](crate::Limits::lent_ids_max) until the server retires it, after
+    /// That id then counts against `lent_ids_max` until the server retires it, after
     /// [`dormant_after`](crate::Timing::dormant_after).
     pub fn give_back(&mut self, home: PeerId, now: Now) {
         let replica = self.id();

@@ -140,7 +140,7 @@ impl<S: DotStore> Replica<S> {
     /// edits would then be missing for good, nor after the store has failed.
     ///
     /// # Errors
-    /// If a dot's counter is implausibly high; see [`counter_jump_max`](crate::Limits::counter_jump_max). Nothing has
+    /// If a dot's counter is implausibly high; see `counter_jump_max`. Nothing has
     /// changed.
     pub fn merge_outside(&mut self, delta: &Delta<S>, seen: &DotSet, now: Now) -> Result<bool, FrameError> {
         self.merge_outside_with_frontier(Cow::Borrowed(delta), seen, &DotSet::new(), now)

@@ -18,16 +18,15 @@ use crate::sim::violation::{Check, Violation};
 
 /// What the sleepers of a run have met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct Sleeps {
+struct Sleeps {
     /// How often a replica fell asleep.
-    pub begun: u64,
+    begun: u64,
     /// Frames that a sleeper has handled without its data.
-    pub frames_handled: u64,
+    frames_handled: u64,
     /// Frames that have waited for the data.
-    pub frames_deferred: u64,
+    frames_deferred: u64,
     /// Links that went down at a sleeper.
-    pub links_lost: u64,
+    links_lost: u64,
 }
 
 #[derive(Default)]
@@ -44,12 +43,6 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// everything that happens. [`replica`](Self::replica) does not return a sleeper. [`calm`](Self::calm) wakes them all.
     pub fn let_sleep(&mut self, percent: u64, seed: u64) {
         self.sleepers.odds = Some((Chance::new(seed), percent));
-    }
-
-    /// What the sleepers have met so far.
-    #[must_use]
-    pub fn sleeps(&self) -> Sleeps {
-        self.sleepers.met
     }
 
     /// Puts each replica that can sleep now to sleep, with the odds of the run. Does nothing unless the present step

@@ -40,7 +40,7 @@ fn run(seed: u64, plan: &Plan) -> Result<Sleeps, Violation> {
     let is_equal = received(&mut world).iter().all(|now| before.iter().all(|any| any.is_subset(now)));
     assert!(is_equal || world.oracle.tainted, "seed {seed}: sleepers still differ a minute after the last fault");
     world.settle()?;
-    Ok(world.sleeps())
+    Ok(world.sleepers.met)
 }
 
 #[test]
