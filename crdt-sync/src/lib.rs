@@ -112,7 +112,6 @@ mod platform;
 mod primitives;
 #[cfg(feature = "relay")]
 pub mod relay;
-#[cfg_attr(not(feature = "messages"), allow(dead_code, unreachable_pub, reason = "`internal::messages` exports it"))]
 mod repair;
 mod replica;
 pub mod sans_io;

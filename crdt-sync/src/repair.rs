@@ -39,9 +39,13 @@ pub(crate) mod parcel;
 mod permits;
 mod plan;
 mod send;
+#[cfg(any(feature = "relay", feature = "sim"))]
+mod sleep;
 mod snapshot;
 mod stage;
 mod transfer;
+#[cfg(feature = "relay")]
+mod unmerged;
 mod view;
 
 pub(crate) use crate::wire::join_frontiers;
@@ -168,14 +172,6 @@ impl<S: Model> Repairs<S> {
         Some((self.open.get(&peer).filter(|exchange| exchange.id == repair)?.taken()?, self.staged.amount()))
     }
 
-    /// Returns the entries that wait for the end of this repair, if it is open: those that it has buffered, and the
-    /// stage. The quota checks a client's upload by them while it arrives.
-    #[cfg(feature = "relay")]
-    pub(crate) fn arrived(&self, peer: PeerId, repair: RepairId) -> Option<Vec<&S::Delta>> {
-        let exchange = self.open.get(&peer).filter(|exchange| exchange.id == repair)?;
-        Some(exchange.arrived().into_iter().chain([self.staged.entries()]).collect())
-    }
-
     /// Clears the stage because the entries from this peer were refused, unless another transfer needs it.
     ///
     /// `was_cut` says that the repair was interrupted. It has then left its entries in the stage, even if it was no
@@ -227,18 +223,6 @@ impl<S: Model> Repairs<S> {
     #[must_use]
     pub(crate) fn is_open(&self, peer: PeerId) -> bool {
         self.open.contains_key(&peer)
-    }
-
-    /// Measures the entries that have arrived and are not merged yet, in the stage and in open repairs. This walks all
-    /// of them.
-    #[cfg(feature = "relay")]
-    pub(crate) fn unmerged(&self) -> Amount {
-        use crate::model::DeltaOps;
-        let all = self.open.values().filter_map(Exchange::arrived).chain([self.staged.entries()]);
-        all.fold(Amount::default(), |sum, entries| Amount {
-            bytes: sum.bytes + DeltaOps::<S>::weigh(entries).0,
-            entries: sum.entries + DeltaOps::<S>::entry_count(entries),
-        })
     }
 
     /// Returns three figures that the simulator checks against the limits: the permits in use, the bytes of entries that
@@ -351,38 +335,6 @@ impl<S: Model> Repairs<S> {
         }
         let step = self.with_context(peer, view, out, |cx| exchange.committed(cx));
         self.apply_step(peer, exchange, step, view, out);
-    }
-}
-
-#[cfg(any(feature = "relay", feature = "sim"))]
-impl<S: Model> Repairs<S> {
-    /// Records the end of a repair whose Hello has the same hashes as this side. It needs no state, so a sleeping
-    /// replica can answer. Returns false if such a Hello would be declined. No repair may be open.
-    pub(crate) fn end_as_same(
-        &mut self,
-        peer: PeerId,
-        hello: &crate::wire::Hello,
-        received: &DotSet,
-        now: Steady,
-    ) -> bool {
-        let link = self.links.get_or_insert_with(peer, || Link::new(now));
-
-        // As in `handle_hello`, decline a Hello that repeats a finished repair, comes during a pause, or comes too
-        // often.
-        let is_admitted = !link.is_over(hello.repair) && !link.is_resting(now) && link.hellos.admits(now);
-        if is_admitted {
-            // Both sides have `received`, so later summaries may leave those dots out.
-            link.agree(hello.received_hash, received.clone());
-            link.end(hello.repair);
-            link.succeed();
-        }
-        is_admitted
-    }
-
-    /// Frees the spare capacity of the tables.
-    pub(crate) fn shrink(&mut self) {
-        self.open.shrink_to_fit();
-        self.links.shrink_to_fit();
     }
 }
 

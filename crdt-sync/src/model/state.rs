@@ -13,8 +13,6 @@ use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{Causal, Delta, Document, EditError, Merge as _, ReplicaId, Writer};
 
 use super::delta::fits;
-#[cfg(feature = "relay")]
-use super::footprint::Footprint;
 use super::{Constructors, Holds, Model, data_type};
 
 /// Names the model of a state, as [`DeltaOf`](super::DeltaOf) does for a delta.
@@ -39,9 +37,9 @@ pub trait StateOps<M: Model>: Any {
     #[cfg(feature = "feed")]
     fn dots_digest(&self) -> u64;
     fn content_digest(&self) -> u128;
-    /// Calls [`Footprint::of`].
+    /// Calls `Footprint::of`.
     #[cfg(feature = "relay")]
-    fn footprint(&self) -> Footprint;
+    fn footprint(&self) -> super::footprint::Footprint;
     fn encode(&self) -> Vec<u8>;
     fn untyped(&self) -> Option<&Document>;
     fn restrict(&self, dots: &DotSet) -> M::Delta;
@@ -124,8 +122,8 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
     }
 
     #[cfg(feature = "relay")]
-    fn footprint(&self) -> Footprint {
-        Footprint::of(self)
+    fn footprint(&self) -> super::footprint::Footprint {
+        super::footprint::Footprint::of(self)
     }
 
     fn content_digest(&self) -> u128 {

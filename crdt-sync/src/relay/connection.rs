@@ -56,7 +56,7 @@ use crate::relay::documents::Documents;
 use crate::relay::documents::open::memory::Trusted;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::rooms::Place;
-use crate::wire::frame::scope_opened;
+use crate::wire::frame::glance::scope_opened;
 
 /// The copies of a greeting that are counted in memory: the access check has its own copy of the token.
 const GREETING_COPIES: usize = 2;

@@ -59,14 +59,14 @@ pub(super) struct Exchange<S: Model> {
     idle_max: Duration,
     /// This side as it was described to the peer. It is shared, so that it can be read while the phase changes.
     snapshot: Arc<Snapshot>,
-    phase: Phase<S>,
+    pub(super) phase: Phase<S>,
 }
 
 /// The progress of a repair. `joined` is the dots that both sides will have received after it, and `check` is the
 /// checksum that Done carries.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there is one per peer, and it lives as long as the repair")]
-enum Phase<S: Model> {
+pub(super) enum Phase<S: Model> {
     /// Opened here; the answer is on its way. The Hello is repeated if the peer asks for a summary.
     Opened { incoming: Incoming<S>, is_hello_repeated: bool, hello_had_summary: bool },
     /// Opened here; the reply is sent, and the peer's Done is awaited.
@@ -340,15 +340,6 @@ impl<S: Model> Exchange<S> {
         match buffered {
             Ok(()) => self.try_conclude(cx),
             Err(reason) => Step::Cancel(reason),
-        }
-    }
-
-    /// Returns the entries that are buffered. Those of a transfer are in the stage instead.
-    #[cfg(feature = "relay")]
-    pub(super) fn arrived(&self) -> Option<&S::Delta> {
-        match &self.phase {
-            Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => Some(&incoming.entries),
-            _ => None,
         }
     }
 

@@ -24,7 +24,7 @@ pub(crate) struct Amount {
 /// as good from one as from another. They are no part of the state, and nothing is concluded from their absence.
 #[derive(Clone, Debug)]
 pub(super) struct Staged<S: Model> {
-    entries: S::Delta,
+    pub(super) entries: S::Delta,
     bytes: usize,
     /// The rows that the store lacks, one for each part that has arrived.
     unsaved: Vec<(Dot, Vec<u8>)>,
@@ -55,11 +55,6 @@ impl<S: Model> Staged<S> {
 
     pub(super) fn amount(&self) -> Amount {
         Amount { bytes: self.bytes, entries: self.entries.entry_count() }
-    }
-
-    #[cfg(feature = "relay")]
-    pub(super) fn entries(&self) -> &S::Delta {
-        &self.entries
     }
 
     pub(super) fn dots(&self) -> &DotSet {

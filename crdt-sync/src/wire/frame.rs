@@ -24,6 +24,8 @@ mod body;
 pub(crate) mod broadcast;
 mod check;
 mod codec;
+#[cfg(feature = "relay")]
+pub(crate) mod glance;
 pub(crate) mod long;
 pub(super) mod outdated;
 mod pack;
@@ -90,15 +92,10 @@ fn is_known(kind: u8) -> bool {
 const OPEN: u8 = 0;
 const REFUSE: u8 = 1;
 pub(crate) const PUSH: u8 = 2;
-#[cfg(any(feature = "tcp", feature = "sim"))]
 pub(crate) const HAVE: u8 = 3;
-#[cfg(feature = "relay")]
-pub(crate) const ENTRIES: u8 = 11;
-#[cfg(feature = "relay")]
 const SAME: u8 = 9;
-#[cfg(any(feature = "relay", feature = "sim"))]
+const ENTRIES: u8 = 11;
 pub(crate) const KNOWN: u8 = 18;
-#[cfg(any(feature = "drive", feature = "sim"))]
 pub(crate) const GOSSIP: u8 = 25;
 
 /// Finishes a frame or a record, and overwrites its first byte with the version that its data needs. That is known only
@@ -122,40 +119,10 @@ fn bytes_max(link: LinkKind, limits: &Limits) -> usize {
     }
 }
 
-/// The scope that a frame asks for, if it is an `Open` that arrived whole: what a server of many scopes has to know
-/// before it has a reader. The check and the head of an `Open` are the same in every version.
-#[cfg(feature = "relay")]
-pub(crate) fn scope_opened(frame: &[u8]) -> Option<ScopeId> {
-    match checked(frame, false)? {
-        [_, OPEN, flags, rest @ ..] if flags & SCOPE != 0 => rest.first_chunk().copied().map(ScopeId::from_bytes),
-        _ => None,
-    }
-}
-
 /// Whether it is a short acknowledgement or message of presence. Neither changes the data.
 #[cfg(feature = "tcp")]
 pub(crate) fn is_notice(frame: &[u8]) -> bool {
     frame.len() <= 1 << 10 && matches!(frame, [_, HAVE | GOSSIP, ..])
-}
-
-/// Returns whether a frame is a short edit, or another short one that a typist sends and that gets no long answer: at
-/// most 1 KiB as sent, and 2 KiB unpacked. A relay may treat such frames as cheap to handle.
-#[cfg(feature = "relay")]
-pub(crate) fn is_routine(frame: &[u8]) -> bool {
-    matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10
-}
-
-/// Whether the answer to this frame may carry entries or records. Pushes, announcements, entries and gossip get short ones.
-#[cfg(feature = "relay")]
-pub(crate) fn may_ask_for_data(frame: &[u8]) -> bool {
-    !matches!(frame, [_, OPEN | PUSH | HAVE | ENTRIES | GOSSIP | HEARD, ..])
-}
-
-/// Returns whether this frame may carry entries or records, or a part of some, by its kind alone. A relay counts such
-/// frames against its memory budget before it decodes them.
-#[cfg(feature = "relay")]
-pub(crate) fn may_bring_data(frame: &[u8]) -> bool {
-    matches!(frame, [_, PUSH | ENTRIES | long::PART, ..])
 }
 
 /// Encodes messages as frames for one link.

@@ -21,7 +21,8 @@ use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::charge::Growth;
 use crate::relay::documents::open::Guest;
 use crate::relay::documents::open::memory::Trusted;
-use crate::wire::frame::{may_bring_data, plain_len};
+use crate::wire::frame::glance::may_bring_data;
+use crate::wire::frame::plain_len;
 
 /// About what an idle link takes, with its socket.
 pub(super) const LINK_BYTES: usize = 28 << 10;

@@ -16,7 +16,8 @@ use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::budget::{Budget, Reservation, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::open::Guest;
-use crate::wire::frame::{is_routine, may_ask_for_data, plain_len};
+use crate::wire::frame::glance::{is_routine, may_ask_for_data};
+use crate::wire::frame::plain_len;
 
 /// So much may wait on a link, and come in one frame, at no charge: typing does not touch the budget.
 const FREE_BYTES: usize = 8 << 10;

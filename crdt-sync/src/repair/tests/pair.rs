@@ -9,7 +9,7 @@ use crdt_test_cases::few_or_full;
 use super::history::{Edited, Nested};
 use super::node::{Item, World};
 use super::random::Random;
-use crate::model::StateOps as _;
+use crate::model::data_type;
 use crate::primitives::{Config, Mode, Plan, RepairTier};
 use crate::repair::Repairs;
 use crate::wire::Message;
@@ -169,7 +169,7 @@ fn two_repairs_with_the_same_name_do_not_wait_for_each_other() {
     {
         let mut world = World::<OrSet<u64>>::new(2, |_| ());
         for node in &mut world.nodes {
-            node.repairs = Repairs::new(node.state.data_type(), 7);
+            node.repairs = Repairs::new(data_type::<OrSet<u64>, _>(), 7);
         }
         writers.for_each(|at| world.edit(at, |set| _ = set.insert(at as u64)));
         world.open(0, 1);

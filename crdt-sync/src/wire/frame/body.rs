@@ -13,11 +13,10 @@ use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 use crdt_core::{DecodeError, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
+use super::{ENTRIES, GOSSIP, HAVE, HEARD, KNOWN, OPEN, PUSH, REFUSE, SAME};
 use crate::model::{DataType, DeltaOps as _, Model};
 use crate::primitives::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
 use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
-#[cfg(feature = "drive")]
-use crate::wire::group::{GROUP, GroupMessage};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::rights::ASK_RIGHTS;
 use crate::wire::transfer::{OFFER, OVER_QUOTA, PULL, TransferMessage};
@@ -112,18 +111,18 @@ impl<S: Model> Message<S> {
     #[must_use]
     pub fn kind(&self) -> u8 {
         match self {
-            Self::Open(_) => 0,
-            Self::Refuse(_) => 1,
-            Self::Push(_) => 2,
-            Self::Have(_) => 3,
+            Self::Open(_) => OPEN,
+            Self::Refuse(_) => REFUSE,
+            Self::Push(_) => PUSH,
+            Self::Have(_) => HAVE,
             Self::Want(_) => 4,
             Self::NotInLog(_) => 5,
             Self::Prune(_) => 6,
             Self::Graft(_) => 7,
             Self::Hello(_) => 8,
-            Self::Same(_) => 9,
+            Self::Same(_) => SAME,
             Self::Summary(_) => 10,
-            Self::Entries { .. } => 11,
+            Self::Entries { .. } => ENTRIES,
             Self::Cells { .. } => 12,
             Self::LiveSet { .. } => 13,
             Self::More { .. } => 14,
@@ -132,23 +131,23 @@ impl<S: Model> Message<S> {
             Self::Cancel { .. } => 17,
             Self::Transfer(_, message) => message.kind(),
             Self::OverQuota(_) => OVER_QUOTA,
-            Self::Known(_) => 18,
+            Self::Known(_) => KNOWN,
             Self::Retirements(_) => 19,
             Self::Write(_) => 20,
             Self::Written(_) => 21,
             Self::Borrow => 22,
             Self::Lent { .. } => 23,
             Self::Return { .. } => 24,
-            Self::Gossip(_) => 25,
+            Self::Gossip(_) => GOSSIP,
             Self::Ask(_) => 26,
             Self::Answer(_) => 27,
             Self::Slot(message) => message.kind(),
             Self::AskVoters => ASK_VOTERS,
             Self::Voters(_) => VOTERS,
             Self::AskRights(_) => ASK_RIGHTS,
-            Self::Heard(_) => super::HEARD,
+            Self::Heard(_) => HEARD,
             #[cfg(feature = "drive")]
-            Self::Group(_) => GROUP,
+            Self::Group(_) => crate::wire::group::GROUP,
         }
     }
 
@@ -333,21 +332,21 @@ impl<S: Model> Message<S> {
         from: &mut Decoder<'_>,
     ) -> Result<Self, FrameError> {
         Ok(match kind {
-            0 => Self::Open(Open::read(scope, from)?),
-            1 => {
+            OPEN => Self::Open(Open::read(scope, from)?),
+            REFUSE => {
                 let reason = read_code(&REFUSE_REASONS, from)?;
                 let about = from.byte()?;
                 let detail =
                     core::str::from_utf8(from.bytes()?).map_err(|_| from.error(DecodeErrorKind::NotText))?.to_owned();
                 Self::Refuse(Refuse { reason, kind: about, detail })
             }
-            2 => {
+            PUSH => {
                 let count = bounded(from.count(5)?, "push_records_max", limits.push_records_max)?;
                 let mut before = Before::default();
                 let record = |_| Record::read(data, &mut before, limits, from).map(Arc::new);
                 Self::Push((0..count).map(record).collect::<Result<Vec<_>, _>>()?)
             }
-            3 => Self::Have(from.dot_set()?),
+            HAVE => Self::Have(from.dot_set()?),
             4 => {
                 let dots = from.dot_set()?;
                 bounded(dots.runs().count(), "want_runs_max", limits.want_runs_max)?;
@@ -360,12 +359,12 @@ impl<S: Model> Message<S> {
                 if kind == 6 { Self::Prune(writers) } else { Self::Graft(writers) }
             }
             8 => Self::Hello(Hello::read(from)?),
-            9 => Self::Same(read_repair(from)?),
+            SAME => Self::Same(read_repair(from)?),
             10 => {
                 let repair = read_repair(from)?;
                 Self::Summary(Box::new(SummaryOf::read(repair, from)?))
             }
-            11 => Self::Entries {
+            ENTRIES => Self::Entries {
                 repair: read_repair(from)?,
                 index: read_u32(from)?,
                 entries: data.read_entries_from(from)?,
@@ -389,7 +388,7 @@ impl<S: Model> Message<S> {
             17 => Self::Cancel { repair: read_repair(from)?, reason: read_code(&CANCEL_REASONS, from)? },
             OFFER..=PULL => Self::Transfer(read_repair(from)?, TransferMessage::read(kind, limits, from)?),
             OVER_QUOTA => Self::OverQuota(OverQuota { bytes: from.varint()?, bytes_max: from.varint()? }),
-            18 => {
+            KNOWN => {
                 let count = bounded(from.count(2)?, "roster_max", limits.roster_max)?;
                 let row = |_| Ok((from.replica()?, from.dot_set()?));
                 Self::Known((0..count).map(row).collect::<Result<_, DecodeError>>()?)
@@ -407,7 +406,7 @@ impl<S: Model> Message<S> {
             22 => Self::Borrow,
             23 => Self::Lent { replica: from.replica()?, next: read_last(from)? },
             24 => Self::Return { replica: from.replica()?, last: read_last(from)? },
-            25 => Self::Gossip(from.bytes()?.to_vec()),
+            GOSSIP => Self::Gossip(from.bytes()?.to_vec()),
             26 => Self::Ask(Ask::read(limits, from)?),
             27 => {
                 let call = from.varint()?;
@@ -420,11 +419,11 @@ impl<S: Model> Message<S> {
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
             #[cfg(feature = "drive")]
-            GROUP => Self::Group(GroupMessage::read(limits, from)?),
+            crate::wire::group::GROUP => Self::Group(crate::wire::group::GroupMessage::read(limits, from)?),
             ASK_VOTERS => Self::AskVoters,
             VOTERS => Self::Voters(Announcement::read(from)?),
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(data, from)?)),
-            super::HEARD => Self::Heard(crate::primitives::Opening {
+            HEARD => Self::Heard(crate::primitives::Opening {
                 replica: from.replica()?,
                 nonce: read_u64(from)?,
                 last: read_last(from)?,
