@@ -10,21 +10,20 @@
 //! Each side describes a snapshot of one moment, and the other one ends with at least the full merge of both. Edits go
 //! on meanwhile. Later ones are left to the next repair, but the opener names the dots that it has retired in between.
 //!
-//! There are four methods, each used only where the one before costs more: the records of the *log*; the entries which
-//! the peer has not seen, with a *sketch* of what is live among the dots that both have seen; the same with the *set*
-//! of those dots; the *whole* state.
+//! There are four methods, each used only where the one before costs more; see [`Plan`]. They send the records of the
+//! log; the entries which the peer has not seen, with a sketch of what is live among the *common* dots, those that both
+//! have seen; the same with the set of those dots; or the whole state.
 //!
 //! A dot that one side has seen, and sends neither as an entry nor in the sketch, is retired there. So absence is a
 //! statement, and nothing is concluded, merged, or counted as received before count, hash and sum prove that all is
-//! here. Then it happens in one step. An interrupted repair only leaves its entries in the *stage*, so that they need
-//! not be sent again. If there are many entries, a *transfer* sends them ahead into the stage.
+//! here. Then it happens in one step. An interrupted repair only leaves its entries in the stage, so that they need not
+//! be sent again. If there are many entries, a transfer sends them ahead into the stage.
 //!
 //! The machine is free of I/O: [`Repairs`] gets messages and a [`View`] of the replica, and answers with
 //! [`RepairAction`]s.
 
-// The side that sends the Hello is the *opener*. The other side *answers*, the opener *replies* with what the other
-// lacks, and *Done* confirms that the reply is stored. A *summary* lists the dots that a side has received. To *commit*
-// here is to merge the result of a repair, and write it to the store.
+// The side that sends the Hello is the *opener*. All that one side sends about its data is its *half*: the other side
+// answers with one, and the opener replies with its own. To *commit* a half is to merge it, and write it to the store.
 
 mod action;
 mod chunks;

@@ -1,7 +1,4 @@
 //! The operations of the protocol on deltas.
-//!
-//! A *delta* is a change of the state. Its *entries* are the values that it writes, each with its keys, and an entry's
-//! *weight* is an estimate of its bytes.
 
 use core::any::Any;
 

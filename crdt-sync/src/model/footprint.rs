@@ -1,7 +1,4 @@
 //! The memory that a state takes in a relay.
-//!
-//! An *entry* is one value of the state with its keys, and its *weight* is an estimate of their bytes. The letters of a
-//! text that were typed in a row form a *run*, which is visited as one entry with many dots.
 
 use crdt_core::Causal;
 use crdt_core::codec::{DEPTH_MAX, Kind};

@@ -16,9 +16,6 @@
 //!
 //! Browsers have a store of another form, which asks a batch for its dots alone. With `--cfg crdt_small`, as `cargo xtask wasm`
 //! has it, rows have no bytes.
-//!
-//! An *entry* is the stored value under one dot. A *staged* row holds entries that an unfinished repair has brought,
-//! which are kept so that the next repair need not send them again.
 #![cfg_attr(crdt_small, allow(dead_code, reason = "what makes the bytes"))]
 
 mod packing;

@@ -2,9 +2,6 @@
 //!
 //! The size of entries is known only once they are copied and encoded. So chunks are made one at a time, by trial, and
 //! the count that fitted last is the next guess. Thus little more is copied than is sent.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of its write. A *run* is a range of consecutive dots of one
-//! replica.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

@@ -1,8 +1,4 @@
 //! The context that is passed to each step of a repair: the peer, the replica's view, and where actions go.
-//!
-//! A *repair* is an anti-entropy session with one peer. Where the *log* still has the records of the edits that the
-//! peer lacks, it pushes those. A *transfer* sends many entries at the receiver's pace, with at most one *window* of
-//! bytes unconfirmed.
 
 use core::time::Duration;
 

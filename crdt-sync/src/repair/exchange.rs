@@ -1,21 +1,11 @@
 //! The state machine of one repair with one peer.
 //!
-//! The *opener* sends a Hello. The other side *answers* with its half: a summary of its snapshot, the entries that the
-//! opener lacks, and a Finish. The opener commits that and *replies* with its own half, which the other side commits
-//! and confirms with Done. A half with too many entries becomes a *transfer*, which sends them ahead into the
-//! receiver's stage.
+//! The answer to a Hello has a summary, the entries that the opener lacks, and a Finish. The opener commits that and
+//! replies, and the other side commits the reply and confirms with Done. A half with too many entries becomes a
+//! transfer.
 //!
 //! This file has the phases and dispatches messages. `outgoing` builds this side's half, and `conclude` acts on the
 //! peer's.
-//!
-//! A *summary* lists the dots (ids of writes) that a side has received. A *plan* is the method by which a half shows
-//! what differs: records from the log, a *sketch* whose *cells* reveal removed entries, the set of live dots, or the
-//! whole state. A *tier* names the method in reports. The *stage* keeps entries that have arrived but are not merged
-//! yet, so that a later repair need not fetch them again.
-//!
-//! Each side remembers the dots that both had after a repair (`agree`), as a *base* that later summaries leave out. A
-//! *retired replica* writes no more, and each side has a table of those. `faulty!` is false outside tests, where it
-//! switches on a deliberate bug.
 
 mod conclude;
 mod outgoing;

@@ -1,7 +1,4 @@
 //! Computes how much of a repair fits into one frame to the current peer.
-//!
-//! A *summary* and a *finish* are the first and the last message of one side in a repair. Both list sets of dots (ids
-//! of writes) as *runs*, which are ranges of one replica's counters.
 
 use crdt_core::clocks::DotSet;
 

@@ -1,17 +1,12 @@
 //! Buffers the peer's half of a repair until it is complete, verifies it, and computes the delta to merge.
 //!
-//! A half consists of a summary of the peer's snapshot, the entries that this side lacks, evidence of which *common*
-//! dots (seen by both) are live at the peer, and a Finish with counts and checksums. The evidence is the cells of a
-//! sketch or the set of those dots. The opener's *reply* has neither summary nor evidence, and names the retired dots
-//! instead. *Kept* entries are not sent, because they are in this side's stage from an earlier attempt.
+//! A half consists of a summary of the peer's snapshot, the entries that this side lacks, evidence of which common dots
+//! are live at the peer, and a Finish with counts and checksums. The evidence is the cells of a sketch or the set of
+//! those dots. The opener's reply has neither summary nor evidence, and names the retired dots instead. Entries that
+//! are in this side's stage from an earlier attempt are only named, as `kept`.
 //!
 //! A dot that the peer has seen and does not show as live counts as retired. A lost frame would therefore delete data,
 //! so nothing is concluded until the Finish proves that everything has arrived.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
-//! in the state, and *retired* if it was seen and has none. A *sum* adds up the hashes of dots, so that of a changed
-//! set follows from the change alone. A *sketch* is an endless row of *cells*, in which two sets cancel out but for
-//! their difference. The *stage* holds entries that are not merged yet.
 
 use crdt_core::clocks::DotSet;
 

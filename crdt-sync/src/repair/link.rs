@@ -1,8 +1,4 @@
 //! The state that repairs keep for one link, from one repair to the next.
-//!
-//! A *repair* is an anti-entropy session with one peer. A large one first sends its entries ahead, in a *transfer* or
-//! in *parts*, into the receiver's *stage*, where they wait to be merged. A running repair holds one of a limited
-//! number of *permits*.
 
 use std::collections::VecDeque;
 

@@ -1,13 +1,8 @@
 //! Writes and reads one half of a repair as a parcel: bytes that reach another replica without a link.
 //!
-//! One replica may first *ask* with its summary. The other writes the messages that it would answer with on a link. The
+//! One replica may first ask with its summary. The other writes the messages that it would answer with on a link. The
 //! reader cannot request more, so a parcel never uses a sketch: it has records from the log, entries with the set of
 //! live dots, or the whole state.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
-//! in the state, and *retired* if it was seen and has none. A *summary* lists the dots that a replica has received. The
-//! *Finish* is the last message, whose count and *sums* (of hashes of dots) prove the parcel complete. `Plan` names
-//! which of the three forms it has.
 
 use std::sync::Arc;
 

@@ -1,13 +1,5 @@
 //! Chooses the method of a repair that sends the fewest bytes. Every size is known, or bounded, before anything is
 //! sent.
-//!
-//! The methods are, from the least thorough to the most: records from the *log*; the entries that the peer has not
-//! seen, with a *sketch* of the *common* dots (seen by both) that are live here; the same with the *set* of those dots;
-//! the *whole* state. A sketch is sent in *windows* of cells until the peer can decode it. For text it holds the
-//! *edges* of runs of dots instead of each dot.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
-//! in the state, and *retired* if it was seen and has none. `Plan::Ask` is no method: as a minimum, it allows any.
 
 use crdt_core::clocks::DotSet;
 use crdt_core::codec::Kind;

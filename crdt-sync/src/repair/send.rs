@@ -1,12 +1,4 @@
 //! Splits the contents of one half of a repair into messages: entries, cells of a sketch, or a set of live dots.
-//!
-//! *Kept* entries are those that the peer has in its stage from an earlier attempt, so they are named and not sent.
-//! *Common* dots are those that both sides have seen.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
-//! in the state, and *retired* if it was seen and has none. The *Finish* is the last message of a half. A *transfer*
-//! sends many entries ahead into the peer's stage, at the peer's pace. A *sketch* is an endless row of *cells*, from
-//! which the peer finds the dots that are live on one side only. It is sent in *windows*, until the peer can decode it.
 
 use core::fmt;
 use core::ops::Range;

@@ -1,12 +1,8 @@
 //! The snapshots that the two sides of a repair compare, and their conversion to and from summaries.
 //!
-//! A snapshot has dots and hashes, but no data. *Received* dots are those whose records were applied. *Seen* dots also
-//! include those that are known only because another record retired them. A summary may leave out a *base*, the dots
-//! that both sides had after an earlier repair, and the dots of retired replicas.
-//!
-//! A *dot* is the id of a write, and is *live* while its entry is in the state. A *summary* is the form in which a
-//! snapshot is sent. The *frontier* is the newest received dots: every other received edit is a cause of one of them. A
-//! *retired replica* writes no more, and each side has a table of those.
+//! A snapshot has dots and hashes, but no data. A summary is the form in which it is sent. To stay short, it may leave
+//! out a *base*, the dots that both sides had after an earlier repair, which it names by their hash. It may also leave
+//! out the dots of retired replicas, if the reader has the same table of them.
 
 use std::sync::Arc;
 

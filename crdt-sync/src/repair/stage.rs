@@ -1,10 +1,6 @@
 //! The stage: entries of transfers and of interrupted repairs, kept so that they need not travel again.
 //!
 //! They are written to the store, and expire after a while. A later repair names them instead of sending them.
-//!
-//! A *repair* is an anti-entropy session with one peer. A *transfer* sends the entries of a large one ahead. An *entry*
-//! is a piece of data under one *dot*, the id of its write. A delta *retires* a dot if it removes that entry. A *row*
-//! is one encoded part of the stage in the store.
 
 use crdt_core::clocks::{Dot, DotSet};
 

@@ -11,8 +11,7 @@
 //! A transfer only fills the stage, and nothing is concluded from it. So the sender needs no snapshot, and edits go on at both
 //! ends. The repair that follows brings what has changed, proves that all is there, and merges it in one step.
 //!
-//! The *stage* holds entries that have arrived but are not merged yet. An *Offer* reports the sender's progress, a
-//! *Pull* confirms one, and *Kept* names staged entries. The *window* is the most bytes that may be unconfirmed.
+//! The *window* is the most bytes that may be unconfirmed.
 
 use std::collections::VecDeque;
 

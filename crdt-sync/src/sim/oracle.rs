@@ -5,14 +5,11 @@
 //! and no stores, dots or merges (Burckhardt, Gotsman, Yang, Zawirski 2014). That replicas agree is not enough: with
 //! deltas that name too much all of them lose the same edit and agree on the loss.
 //!
-//! A *node* is the number of a simulated replica, which may have several ids in turn. Two edits *clash* if they have
-//! the same dot, as can happen after a disk was put back unnoticed. A run in which that has happened is *tainted*, and
-//! most checks are skipped from then on. `blind.holds` makes one check, unless the profile has switched it off.
+//! Two edits *clash* if they have the same dot, as can happen after a disk was put back unnoticed. A run in which that
+//! has happened is *tainted*, and most checks are skipped from then on.
 //!
-//! An edit is *stable* once every active replica has it on disk. A *ticket* names a write to a disk. A *page* is a
-//! replica that acts as a browser's does. The *roster* is the list of replicas, and retiring an id is an edit of it,
-//! which takes a dot. A replica that finds its disk put back *issues its edits again* under a new id, or else *hands
-//! them back* to its application. It *owes* one of the two if it could know of the clash.
+//! A replica that finds its disk put back issues its edits again under a new id, or else hands them back to its
+//! application. It *owes* one of the two if it could know of the clash.
 
 pub(super) mod commits;
 mod history;

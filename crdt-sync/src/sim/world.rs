@@ -1,12 +1,7 @@
 //! One run: replicas, disks, links and one queue of what happens next, in virtual time.
 //!
-//! A *node* is the number of a replica. Its *life* counts its starts and stops, so that what was queued for an earlier
-//! life is dropped. The *oracle* checks the replicas, and the *tally* counts the situations that the run has reached.
-//!
-//! The world plays each replica's driver. A *ticket* names a batch for the disk, and a *fetch* asks the disk for
-//! records. The *transcript* is a hash of all output. A *stranger* is a hostile peer, and a *tab* or *page* a replica
-//! in a browser. The oracle is *tainted* once a dot may name two edits, and *deceived* once a stranger has replayed a
-//! connection.
+//! The world plays each replica's driver. A *node* is the number of a replica, which may have several ids in turn. Its
+//! *life* counts its starts and stops, so that what was queued for an earlier life is dropped.
 
 mod clients;
 mod commits;

@@ -1,8 +1,7 @@
 //! A proposer: what the voters have promised it, and who has accepted what it offers.
 //!
-//! This is Paxos, in which each *slot* gets one record. A *campaign* is one attempt to lead, under one ballot. `at` is
-//! the counter of the last commit that a voter has, so the slot after it is *open*. A vote is *doubted* if its store
-//! may be an older copy, and so may have forgotten promises.
+//! This is Paxos, in which each slot gets one record. `at` is the counter of the last commit that a voter has, so the
+//! slot after it is open.
 
 use crdt_core::ReplicaId;
 

@@ -8,7 +8,7 @@
 //! It is written in the batch of the records that it speaks of, or a later one: which slot is open follows from what was
 //! received, so after a crash the two still fit each other.
 //!
-//! A vote is *doubted* if its store may be an older copy. `at` is the counter of the commit before the accepted record.
+//! `at` is the counter of the commit before the accepted record.
 
 use std::sync::Arc;
 

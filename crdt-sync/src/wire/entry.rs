@@ -1,9 +1,6 @@
 //! The entry that a sequencer stores for one commit. `PROTOCOL.md` has the bytes, in section 10.
 //!
 //! An entry is a version byte, the record and its past, each after its length, the causes, and a checksum of all that.
-//!
-//! A *sequencer* is an external log that orders commits. The *record* is the commit, and its *past* the dots that
-//! whoever applies it has. The *causes* are a *parcel*, a self-contained export of the edits that a reader may lack.
 
 use std::sync::Arc;
 

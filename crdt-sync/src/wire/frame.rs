@@ -14,10 +14,7 @@
 //! be undone. Such frames bring all their ids along; a stream's dictionary lasts as long as the link.
 //!
 //! The *dictionary* numbers the replica ids, so that a body names each by a short index. A *bare* frame is one that is
-//! not packed and has no check yet. A *postmark* is an extension that names an opening of the sender's store.
-//!
-//! A *packed* frame is compressed against earlier ones of its stream. A *long* frame is sent in parts. A reader is *out
-//! of step* once it may have missed ids or packed bytes, and then refuses all. A *hint link* leads to an external message system.
+//! not packed and has no check yet.
 
 mod body;
 #[cfg(not(crdt_small))]

@@ -10,8 +10,7 @@
 //! members  := count · their indexes, by id
 //! ```
 //!
-//! The members form a tree. A *report* goes up and says what a subtree has on disk, and a *result* goes down and says
-//! what the whole tree has. Ids are written as indexes into the link's *dictionary*.
+//! The members form a tree. What a subtree has on disk goes up, and what the whole tree has goes down.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

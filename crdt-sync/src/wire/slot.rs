@@ -12,7 +12,7 @@
 //! ```
 //! Each record stands as the first of a frame, and is of one of the scope's groups.
 //!
-//! A *group* is a shared id under which commits are written. A slot is named by the counter of its record's first dot.
+//! A slot is named by the counter of its record's first dot.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Decides which entries share a row of the store, and encodes the rows.
 //!
-//! An entry in a row of its own (*alone*) can be rewritten cheaply, but the row repeats the whole path to the entry.
-//! Entries *share* rows where those repeats would take too much, and text always does. Shared rows are made as small as
-//! a budget for the repeats allows, because a change of one entry rewrites its row.
+//! An entry in a row of its own can be rewritten cheaply, but the row repeats the whole path to the entry. Entries
+//! share rows where those repeats would take too much, and text always does. Shared rows are made as small as a budget
+//! for the repeats allows, because a change of one entry rewrites its row.
 //!
 //! The functions take entries through `copy`, which copies those under some dots out of a state.
 

@@ -2,8 +2,8 @@
 //!
 //! It decodes a bounded window of them at a time, so it needs no second copy of the state.
 //!
-//! A *row* holds one or more entries of the state, under the first of their dots. Each row repeats the path to its
-//! entries, so few long rows take less than many short ones. `seed` keys the hash tables of decoded data.
+//! Each row repeats the path to its entries, so few long rows take less than many short ones. `seed` keys the hash
+//! tables of decoded data.
 
 use crdt_core::clocks::{Dot, DotSet};
 

@@ -1,8 +1,7 @@
 //! Tracks the rows that a store holds, to decide which ones a batch must write and remove.
 //!
-//! Most entries have a row of their own. A *shared* row holds several under the first of their dots, so a change of one
-//! entry replaces the whole row. A *long* row holds one entry, and may mostly repeat a path that others have too. Long
-//! rows are measured from time to time, and packed anew if that halves them.
+//! A change of one entry in a shared row replaces the whole row. A *long* row holds one entry, and may mostly repeat a
+//! path that others have too. Long rows are measured from time to time, and packed anew if that halves them.
 //!
 //! A build with `crdt_small` is for browsers, whose store reads only the dots of a batch. It keeps no index.
 

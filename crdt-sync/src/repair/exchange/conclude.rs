@@ -1,13 +1,7 @@
 //! Acts on the peer's half of a repair once it is complete: commits it, and at the opener sends the reply.
 //!
-//! The *opener* sends the Hello, the other side *answers*, and the opener *replies*. A half either consists of records
-//! from the log, which are applied like any push, or of entries, which are committed in one step. `joined` is always
-//! the dots that both sides will have received after the repair.
-//!
-//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
-//! in the state, and *retired* if it was seen and has none. A *summary* lists the dots that a side has received, and a
-//! *Finish* ends a half with counts and checksums. The *frontier* is the newest received dots. To *commit* is to merge
-//! and store a half, after which the answering side sends *Done*.
+//! A half either consists of records from the log, which are applied like any push, or of entries, which are committed
+//! in one step. `joined` is always the dots that both sides will have received after the repair.
 
 use std::sync::Arc;
 

@@ -1,14 +1,6 @@
 //! Builds and sends this side's messages in a repair: the Hello, and its half, from the summary to the Finish.
 //!
-//! A *summary* lists the dots that a side has received. To stay short it may leave out a *base*, the dots that both had
-//! after an earlier repair, which it names by their hash. It may also leave out the dots of retired replicas, if the
-//! reader has the same table of them.
-//!
-//! The *Hello* opens a repair with hashes of the state. If it has no summary and the sides differ, the peer has to ask
-//! for one, which costs a round trip. A *half* is all that one side sends about its data, and a *Finish* ends it.
-//! `Plan` is the method of a half, and `Plan::Ask` leaves that open. A *run* is a range of consecutive dots of one
-//! writer. The *stage* keeps entries that have arrived but are not merged yet, so that a later repair need not fetch
-//! them again.
+//! If a Hello has no summary and the sides differ, the peer has to ask for one, which costs a round trip.
 
 use crdt_core::clocks::DotSet;
 

@@ -1,11 +1,10 @@
-//! The oracle's checks of commits, the edits that voters put in one order by giving each a *slot*.
+//! The oracle's checks of commits, the edits that voters put in one order by giving each a slot.
 //!
 //! A commit that is proposed names nothing yet: several may want the same dots. Only the one that gets its slot is an edit
 //! like the others, and from then on it is held to all that they are.
 //!
-//! A *node* is the number of a simulated replica. The oracle is *in doubt* once disks were put back so that voters may
-//! have forgotten a decision, and *deceived* once a stranger has replayed somebody's connection. Both excuse some
-//! checks. `blind.holds` makes one check, unless the profile has switched it off.
+//! Some checks are excused once disks were put back so that voters may have forgotten a decision, or a stranger has
+//! replayed a connection.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

@@ -1,8 +1,7 @@
 //! An edit is stable only once the whole group has it, also the members of which its writer had not heard when it was made.
 //!
-//! A *node* is the number of a simulated replica, and `truth` has the dots on the disk of each id. A run is *one group*
-//! while all links are streams between servers, and no replica has fallen dormant, was retired or had its disk
-//! replaced. Only then is the rule checked.
+//! The rule is checked only while all links are streams between servers, and no replica has fallen dormant, was retired
+//! or had its disk replaced.
 
 use std::collections::BTreeSet;
 

@@ -3,9 +3,6 @@
 //!
 //! Such an edit may take a dot that names another edit, and do no harm. The clash counts only once the replica keeps the dot.
 //! If it issues the edit again instead, both edits are held to all checks.
-//!
-//! Such edits are *provisional*. A *checkpoint* marks where those of one opening begin. The run is `rewound` once a
-//! disk was put back unnoticed, and `tainted` once a dot may name two edits for good, which switches most checks off.
 
 use crdt_core::clocks::{Dot, DotRun, DotSet};
 use crdt_core::internal::Checkpoint;

@@ -3,9 +3,7 @@
 //! The oracle keeps all dots that each client has read and written, as whole sets instead of a token. It compares a
 //! replica's claims with those, and with what lay on the disks at the time.
 //!
-//! A read asks for a *level*, and its answer says which one was *achieved*. A *node* is the number of a simulated
-//! replica. Many checks are excused once a dot has named two edits (a *clash*), or the notes on disks are *in doubt*.
-//! `blind.holds` makes one check, unless the profile has switched it off.
+//! Many checks are excused after a clash, or once the notes on disks are in doubt.
 
 use core::time::Duration;
 

@@ -4,11 +4,6 @@
 //!   client ── token, what it wants ──► replica: waits until it may ──► reads or edits ──► waits for the disk ──► client
 //! ```
 //! A replica that stops takes its visitors' wishes with it: the client was told nothing, and goes elsewhere.
-//!
-//! A *visit* is one request of a client at a *node*, the number of a replica. A node's *life* counts its starts and
-//! stops. A *call* is a request that the replica answers later, and a *ticket* names a write to its disk. A *sight* is
-//! the record of one read, which the *oracle* checks. The *tally* only counts what the run has reached, and `drain`
-//! handles a replica's output.
 
 use core::time::Duration;
 

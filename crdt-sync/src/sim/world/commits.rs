@@ -1,7 +1,4 @@
 //! Proposes commits at simulated replicas, and follows each until its caller learns the outcome.
-//!
-//! A *commit* is an edit that takes effect only once the voters have given it a *slot* in their order. A *node* is the
-//! number of a replica, and its *life* counts its starts and stops. The *oracle* checks what callers are told.
 
 use core::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Strangers: what they send may be refused or skipped, and must do no harm.
 //!
-//! A *stranger* is a peer that belongs to no simulated replica. It builds its frames from those that it has *overheard*
-//! on real links. A *node* is the number of a replica.
+//! A *stranger* is a peer that belongs to no simulated replica. It builds its frames from those that it has overheard
+//! on real links.
 
 use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;

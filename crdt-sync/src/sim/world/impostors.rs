@@ -1,7 +1,6 @@
 //! Readers and writers that claim more than their rank allows.
 //!
-//! A link's *rank* is reader, writer or server. Only servers may speak for the voters and for the *group*, the id under
-//! which commits are written.
+//! Only servers may speak for the voters, and for the id under which commits are written.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
-//! Simulates *parcels*, by which replicas sync without a link. A *request* says what one replica has, and an *answer*
-//! brings what it lacks. They lie in a shared pool, and any replica may take them, however late and however often.
+//! Simulates parcels, by which replicas sync without a link. They lie in a shared pool, and any replica may take them,
+//! however late and however often.
 //!
 //! A parcel enters the pool once its ticket is durable, as a driver does it; one whose maker stops before that is lost.
-//! A *node* is the number of a replica.
 
 use crdt_core::clocks::DotSet;
 use crdt_core::laws::Enrolled;

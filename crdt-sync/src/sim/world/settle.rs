@@ -1,8 +1,7 @@
 //! The end of a run: faults stop, and all must soon be equal.
 //!
-//! A *repair* compares two replicas and exchanges what differs. After a disk was put back unnoticed, one dot may name
-//! two edits; the oracle is then *tainted*. Replicas must *report* such a clash by an event. They find it by comparing
-//! hashes of their content, and by telling each other of the *openings* of their stores.
+//! After a disk was put back unnoticed, one dot may name two edits, and replicas must report that by an event. They
+//! find it by comparing hashes of their content, and by telling each other of the openings of their stores.
 
 use crdt_core::laws::Enrolled;
 

@@ -1,9 +1,7 @@
 //! Replicas that fall asleep at any moment, as the documents of a relay do.
 //!
-//! A sleeper gets frames, timers and lost links as it is. Whatever else concerns it wakes it first.
-//!
-//! A *sleeper* is a replica that has dropped its data from memory, and loads it from its disk to wake. A node's *life*
-//! counts its starts and stops, so that what was queued for an earlier life is ignored.
+//! A sleeper has dropped its data from memory. It gets frames, timers and lost links as it is. Whatever else concerns it
+//! makes it load the data from its disk first.
 
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,7 @@
 //! Carries out each step of a schedule: an edit, a fault, or the passing of time.
 //!
-//! Steps name nodes by any number, which is taken modulo the number of nodes. The *oracle* is told of all that changes
+//! Steps name nodes by any number, which is taken modulo the number of nodes. The oracle is told of all that changes
 //! what must be true.
-//!
-//! A node's *life* counts its starts and stops. A *marker* is a number that is kept outside a disk, to reveal that the
-//! disk was put back. A *page* is a replica in a browser. The *tally* counts what the run has reached.
 
 use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::laws::{Enrolled, Refused, StoreOp};

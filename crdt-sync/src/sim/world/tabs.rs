@@ -1,7 +1,6 @@
-//! Simulates *tabs*, replicas in browsers, and an external message system that broadcasts frames to all replicas.
+//! Simulates browser tabs, and an external message system that broadcasts frames to all replicas.
 //!
-//! A tab borrows the id under which it writes from its *home*, a full replica that it is linked with. A *node* is the
-//! number of a replica. A *record* is a batch of one replica's edits, as the log keeps it.
+//! A tab borrows the id under which it writes from a full replica that it is linked with.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

@@ -1,8 +1,4 @@
 //! The simulated network: brings links up and down, and carries frames over them with delay, loss and damage.
-//!
-//! A *node* is the number of a replica, and a *peer id* is its name for one connection. A link has two *sides*, and its
-//! *generation* counts its connections, so that frames of an earlier one are dropped. A *cut* blocks a direction:
-//! datagrams are lost, and the frames of a stream *stall*.
 
 use crdt_core::laws::Enrolled;
 

@@ -5,9 +5,6 @@
 //! ```
 //! Every record keeps fields that it does not know, so an application declares nothing. `remove` and `retire_all` leave
 //! the elements, and only those count that a commit wrote.
-//!
-//! A *step* is one revision of the list of voters. A *seal* is the step that begins a change, and names the next
-//! voters. Commits are written under a shared id, the *group*.
 
 use crdt_core::clocks::Dot;
 use crdt_core::dot_store::DotStore;

@@ -2,9 +2,6 @@
 //!
 //! The numbers in `match` arms are the kinds of frames, as in [`Message::kind`]. A body names replicas by their index
 //! in the link's dictionary. Each value has one encoding, so decoding refuses an optional field that holds its default.
-//!
-//! A *repair* compares two replicas and exchanges what differs. `Hello` opens it, a summary says what one side has, and
-//! `Finish` ends one side. *Cells* are the parts of a sketch, from which the difference of two sets of dots is decoded.
 
 use std::sync::Arc;
 

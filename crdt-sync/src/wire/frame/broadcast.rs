@@ -2,9 +2,6 @@
 //!
 //! The bytes of a frame depend only on its records and on the state of its writer. So this remembers both, with the frame and
 //! the next state. Each link still packs and checks its own copy, and gets the very bytes that it would have written itself.
-//!
-//! A *push* is a message with new records. A stream's *dictionary* numbers the replica ids that it has sent. A *packer*
-//! compresses a frame against earlier ones, and a *postmark* is an extension for one link.
 
 use std::sync::Arc;
 

@@ -1,7 +1,4 @@
 //! Sets of dots in forms that only some messages need.
-//!
-//! A *live set* has the dots of all entries that are not removed, which a repair sends to reveal removals. A *row* is
-//! the part of a set that belongs to one replica, as *runs* of consecutive counters.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};

@@ -12,8 +12,6 @@
 //! ```
 //!
 //! The dots it creates stand in front, so its delta does not repeat them, and columns of dots start at the first one.
-//!
-//! A *record* holds some edits of one replica. `own` is the run of dots that it creates, and `after` has its causes.
 
 use crdt_core::clocks::DotSet;
 use crdt_core::codec::{DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
