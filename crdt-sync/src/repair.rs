@@ -206,7 +206,9 @@ impl<S: Model> Repairs<S> {
 
     /// Forgets the results of earlier repairs with this peer, so that the next summary does not build on them.
     pub(crate) fn forget_agreed(&mut self, peer: PeerId) {
-        self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
+        if let Some(link) = self.links.get_mut(&peer) {
+            link.forget_agreed();
+        }
     }
 
     /// Takes the dots that the peer had received before the open repair. The merge needs them to find the edits from

@@ -32,3 +32,12 @@ pub(crate) use slot::VOTES;
 pub use slot::{Fate, Promise, Reply, SlotMessage};
 pub use stats::{Stats, Tier, Traffic, Violations};
 pub use transfer::TransferMessage;
+
+use crdt_core::ReplicaId;
+use crdt_core::clocks::DotSet;
+
+/// Passes the replica of each run of a set to `take`, so some more than once.
+#[inline]
+fn each_writer(dots: &DotSet, take: &mut dyn FnMut(ReplicaId)) {
+    dots.runs().for_each(|(id, ..)| take(id));
+}

@@ -114,7 +114,9 @@ impl Storage for MemoryStorage {
     }
 
     fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
-        batches.iter().for_each(|batch| self.apply(batch));
+        for batch in batches {
+            self.apply(batch);
+        }
         Ok(())
     }
 

@@ -41,7 +41,9 @@ impl Meta {
             out.extend(last.to_le_bytes());
             for ids in [witnesses, since, met] {
                 put_count(&mut out, ids.len());
-                ids.iter().for_each(|id| out.extend(id.to_bytes()));
+                for id in ids {
+                    out.extend(id.to_bytes());
+                }
             }
         }
 

@@ -180,7 +180,9 @@ impl Faults {
 impl FromIterator<Fault> for Faults {
     fn from_iter<I: IntoIterator<Item = Fault>>(faults: I) -> Self {
         let mut all = Self::default();
-        faults.into_iter().for_each(|fault| all.insert(fault));
+        for fault in faults {
+            all.insert(fault);
+        }
         all
     }
 }

@@ -109,7 +109,9 @@ impl<K: Ord, V> Few<K, V> {
 impl<K: Ord, V> FromIterator<(K, V)> for Few<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(items: I) -> Self {
         let mut few = Self::new();
-        items.into_iter().for_each(|(key, value)| few.insert(key, value));
+        for (key, value) in items {
+            few.insert(key, value);
+        }
         few
     }
 }

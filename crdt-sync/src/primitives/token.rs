@@ -122,7 +122,9 @@ impl Token {
         to.byte(VERSION | if same { SAME } else { 0 });
         to.raw(&self.scope.to_bytes());
         to.varint(ids.len() as u64);
-        ids.as_slice().iter().for_each(|replica| to.raw(&replica.to_bytes()));
+        for replica in ids.as_slice() {
+            to.raw(&replica.to_bytes());
+        }
         to.few_dots(&self.reads);
         if !same {
             to.few_dots(&self.writes);

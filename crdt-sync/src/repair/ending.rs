@@ -20,6 +20,7 @@ impl<S: Model> Repairs<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) {
+        debug_assert!(!self.is_open(peer), "the exchange was taken out for its step");
         if !matches!(step, Step::Continue) {
             self.remember_ended(peer, &exchange, view, out);
         }

@@ -23,6 +23,10 @@ impl<S: Model> View<'_, S> {
     /// Returns the first runs of `dots`, as many as a summary or a finish can list `beside` its other sets. Neither
     /// message can be split over several frames.
     pub(super) fn listed(&self, dots: &DotSet, beside: &[&DotSet]) -> DotSet {
+        if dots.is_empty() {
+            return DotSet::new();
+        }
+
         let varint_bytes = |number: u64| (number | 1).ilog2() as usize / 7 + 1;
         let mut listed = DotSet::new();
 
@@ -31,7 +35,7 @@ impl<S: Model> View<'_, S> {
         let mut bytes = 0;
 
         // The other sets only add to `bytes`. `dots` comes last, so its runs remain in `listed`.
-        for set in beside.iter().chain([&dots]).filter(|_| !dots.is_empty()) {
+        for set in beside.iter().chain([&dots]) {
             listed = DotSet::new();
             for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {
                 // A run takes two varints: the gap since the replica's previous run, and its length. A replica's first

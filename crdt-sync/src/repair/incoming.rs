@@ -267,7 +267,10 @@ impl<S: Model> Incoming<S> {
         let nothing = DotSet::new();
         let assumed_seen = if theirs.plan == Plan::Whole { &nothing } else { &snapshot.seen };
         let is_consistent = dots.is_subset(&theirs.seen) && dots.intersection(assumed_seen).is_empty();
-        let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count).filter(|_| is_consistent) else {
+        if !is_consistent {
+            return Outcome::Broken(CancelReason::OutOfTurn);
+        }
+        let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count) else {
             return Outcome::Broken(CancelReason::OutOfTurn);
         };
 

@@ -35,6 +35,7 @@ impl<S: Model> Repairs<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) {
+        debug_assert!(!self.is_open(peer), "there is one repair with a peer at a time");
         let content = self.take_content_hash_turn(view).then(|| view.state.content_digest());
         let repair = self.next_id();
 

@@ -9,8 +9,9 @@ use crate::wire::Hello;
 
 impl<S: Model> Repairs<S> {
     /// Records the end of a repair whose Hello has the same hashes as this side. It needs no state, so a sleeping
-    /// replica can answer. Returns false if such a Hello would be declined. No repair may be open.
+    /// replica can answer. Returns false if such a Hello would be declined.
     pub(crate) fn end_as_same(&mut self, peer: PeerId, hello: &Hello, received: &DotSet, now: Steady) -> bool {
+        debug_assert!(!self.is_open(peer), "a replica with an open repair does not sleep");
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
 
         // As in `handle_hello`, decline a Hello that repeats a finished repair, comes during a pause, or comes too

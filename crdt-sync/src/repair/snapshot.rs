@@ -32,9 +32,11 @@ fn has_counter_jump(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
 /// This side at the moment that it describes to the peer. Later edits do not change it.
 #[derive(Clone, Debug)]
 pub(super) struct Snapshot {
+    /// The dots whose records were applied.
     pub(super) received: DotSet,
+    /// Those, and the dots that are known only because another record retired them.
     pub(super) seen: DotSet,
-    /// The sum over the live dots.
+    /// The sum of the hashes of the live dots, so that the sum of a changed set follows from the change alone.
     pub(super) sum: u64,
     pub(super) live_count: u64,
     pub(super) received_hash: u64,

@@ -84,7 +84,9 @@ impl<S: Model> Staged<S> {
         let fresh = entries.own().difference(self.dots());
         // The row has the new entries, under the lowest of their dots. Encode it from this part before the join: to
         // find those entries in the stage again would copy them. A replica without a durable store needs no row.
-        if let Some(first) = rows::first_of(&fresh).filter(|_| view.config.durability != Durability::Memory) {
+        if view.config.durability != Durability::Memory
+            && let Some(first) = rows::first_of(&fresh)
+        {
             let row = if fresh == *entries.own() { entries.encode() } else { entries.restrict(&fresh).encode() };
             self.unsaved.push((first, row));
         }

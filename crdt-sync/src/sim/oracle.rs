@@ -455,7 +455,11 @@ impl<S: Enrolled> Oracle<S> {
 
     /// In the end: a replica that could know of a clash has handed back the edit that it had acknowledged.
     pub(super) fn check_owed(&self) -> Result<(), Violation> {
-        let Some((node, dot, since)) = self.owed.filter(|_| !self.deceived) else { return Ok(()) };
+        if self.deceived {
+            return Ok(());
+        }
+
+        let Some((node, dot, since)) = self.owed else { return Ok(()) };
         let is_owed = |edit: &Edit<S>| edit.node == node && edit.acknowledged && edit.dots.contains(dot);
         self.blind.holds(Check::Told, !self.edits[since..].iter().any(is_owed), || {
             format!("replica {node} has made {dot} again, which all its peers had, and has not said so")
@@ -508,7 +512,9 @@ impl<S: Enrolled> Oracle<S> {
             self.blind.holds(Check::Shown, !self.strict || self.safe.contains(dot), || {
                 format!("replica {node} has received {dot}, which is not durable where it was made")
             })?;
-            if let Some(record) = self.records.get(&dot).filter(|_| own_name.is_none()) {
+            if own_name.is_none()
+                && let Some(record) = self.records.get(&dot)
+            {
                 self.blind.holds(Check::Whole, record.is_within(received), || {
                     format!("replica {node} has received {dot}, but not all of its record {record:?}")
                 })?;

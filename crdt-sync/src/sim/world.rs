@@ -290,7 +290,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let life = self.nodes[node].life;
         while let Some(persist) = self.poll(node, Replica::poll_persist) {
             self.transcript.add(persist.ticket.0);
-            persist.batch.log_put.iter().for_each(|record| self.oracle.logged(record.own));
+            for record in &persist.batch.log_put {
+                self.oracle.logged(record.own);
+            }
             self.nodes[node].disk.write(persist);
         }
 

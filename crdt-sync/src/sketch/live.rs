@@ -175,7 +175,11 @@ fn put(cells: &mut [Narrow], key: SketchKey, dots: &DotSet, count: u8) {
     };
     // Most changes have one dot or none. These need no iterator over the set.
     match dots.only_run() {
-        Some((replica, first, last)) if first == last => Dot::new(replica, first).into_iter().for_each(put),
+        Some((replica, first, last)) if first == last => {
+            if let Some(dot) = Dot::new(replica, first) {
+                put(dot);
+            }
+        }
         None if dots.is_empty() => {}
         _ => dots.iter().for_each(&mut put),
     }

@@ -204,7 +204,11 @@ impl<V: Clone> Seat<V> {
     /// known to one of them, so it adopts the accepted record of the newest ballot. It waits until that record's causes
     /// are here (`is_ready`), as a voter must be able to hand on what it reports.
     pub(crate) fn recover(&mut self, here: &Here<'_>, is_ready: impl Fn(&V) -> bool) -> bool {
-        let Some(campaign) = self.campaign.as_ref().filter(|_| self.vote.is_doubted) else { return false };
+        if !self.vote.is_doubted {
+            return false;
+        }
+
+        let Some(campaign) = &self.campaign else { return false };
         // A voter that is ahead does not count. It reports on a later slot, and so says nothing of the one that is open
         // here.
         let others: Vec<_> = campaign.promises.values().filter(|promise| promise.at <= here.at).collect();

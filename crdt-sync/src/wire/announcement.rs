@@ -39,7 +39,9 @@ impl Announcement {
     pub(crate) fn write(said: Option<&Self>, to: &mut Encoder<'_>) {
         let Some(said) = said else { return to.byte(0) };
         to.byte(said.voters.ids().len() as u8);
-        said.ids().for_each(|id| to.id(id));
+        for id in said.ids() {
+            to.id(id);
+        }
         to.byte(said.is_settled.into());
     }
 

@@ -16,6 +16,7 @@ const VERSION: u8 = 1;
 /// A larger past is left out. That is safe: the next entry then carries more than it has to.
 const PAST_BYTES_MAX: usize = 192 << 10;
 
+/// What a sequencer stores for one commit.
 pub(crate) struct Entry<S: Model> {
     pub(crate) record: Arc<Record<S>>,
     /// Each replica that has applied the record has these dots.

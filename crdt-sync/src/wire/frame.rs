@@ -592,7 +592,7 @@ impl FrameReader {
         // and some are read before their sender is authorised. A stranger's postmark could cost a writer its id.
         let may_have_postmark =
             self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
-        self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_postmark);
+        self.postmark = if may_have_postmark { postmark::read(&extensions, &self.ids) } else { None };
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }

@@ -81,10 +81,16 @@ impl GroupMessage {
     pub(super) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         match &self.0 {
             Body::Report(update) | Body::Result(update) => {
-                update.members.iter().for_each(|member| take(*member));
-                update.dots.runs().for_each(|(writer, ..)| take(writer));
+                for member in &update.members {
+                    take(*member);
+                }
+                super::each_writer(&update.dots, take);
             }
-            Body::Returned(members) => members.iter().for_each(|member| take(*member)),
+            Body::Returned(members) => {
+                for member in members {
+                    take(*member);
+                }
+            }
             Body::Use(_) | Body::Elect(_) => {}
         }
     }
@@ -150,7 +156,9 @@ impl Update {
 /// Encodes a list of members, which must be sorted by id.
 fn write_members(members: &[ReplicaId], to: &mut Encoder<'_>) {
     to.varint(members.len() as u64);
-    members.iter().for_each(|member| to.id(*member));
+    for member in members {
+        to.id(*member);
+    }
 }
 
 /// Decodes a list of members. Fails if it is too long, or not strictly ascending.

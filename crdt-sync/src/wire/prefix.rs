@@ -30,8 +30,8 @@ pub(crate) fn without_gap(dots: &DotSet, writer: ReplicaId, last: u64) -> u64 {
 }
 
 /// Splits a set, in order, into pieces of `len` dots each, of which the last may be shorter. Runs are cut where needed.
-/// `len` must not be 0 unless the set is empty.
 pub(crate) fn pieces(dots: &DotSet, len: u64) -> Vec<DotSet> {
+    debug_assert!(len > 0 || dots.is_empty(), "empty pieces hold no dots");
     let mut pieces = Vec::new();
     let mut piece = DotSet::new();
     let mut count = 0;

@@ -33,7 +33,9 @@ pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
 
 impl<S: Model> AskRights<S> {
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
-        [self.of, self.to].into_iter().chain(self.entry.own().runs().map(|(id, ..)| id)).for_each(take);
+        take(self.of);
+        take(self.to);
+        super::each_writer(self.entry.own(), take);
     }
 
     pub(crate) fn write(&self, to: &mut Encoder<'_>) {

@@ -41,10 +41,12 @@ impl Stored {
     /// Builds the index from the loaded rows, which hold `state`.
     pub(crate) fn load<S: Model>(rows: &[(Dot, Vec<u8>)], state: &S::State) -> Self {
         let mut stored = Self::default();
-        rows.iter().for_each(|(dot, row)| match split_shared(row) {
-            None => stored.note_alone(*dot, row.len()),
-            Some((dots, _)) => stored.note_shared(&DotSet::decode(dots).unwrap_or_default()),
-        });
+        for (dot, row) in rows {
+            match split_shared(row) {
+                None => stored.note_alone(*dot, row.len()),
+                Some((dots, _)) => stored.note_shared(&DotSet::decode(dots).unwrap_or_default()),
+            }
+        }
 
         // Put off the first check, unless the long rows take several times as much as the whole state.
         if stored.long_bytes < CHECK_BYTES_MIN || stored.long_bytes < 4 * state.encode().len() {
@@ -138,7 +140,9 @@ impl Stored {
         for (dot, row) in rows.put.iter().filter(|(_, row)| split_shared(row).is_none()) {
             self.note_alone(*dot, row.len());
         }
-        rows.shared.iter().for_each(|dots| self.note_shared(dots));
+        for dots in &rows.shared {
+            self.note_shared(dots);
+        }
     }
 
     /// Returns the entries of all long and shared rows, if new rows for them would take at most half of what the long

@@ -122,7 +122,9 @@ impl<S: Enrolled> Oracle<S> {
         let dots = own.to_dot_set();
         self.bind(&dots, Named::Edit(self.edits.len()))?;
         self.execution.issue(number_of(own.replica), op, visible);
-        dots.iter().for_each(|dot| _ = self.records.insert(dot, own));
+        for dot in dots.iter() {
+            self.records.insert(dot, own);
+        }
 
         // Most voters have accepted it.
         self.safe.union_with(&dots);

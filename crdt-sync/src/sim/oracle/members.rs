@@ -38,8 +38,12 @@ impl<S: Enrolled> Oracle<S> {
         for dot in stable.iter() {
             let Some(Named::Edit(id)) = self.names.get(&dot) else { continue };
             let edit = &self.edits[*id];
+            if edit.node != node {
+                continue;
+            }
+
             let lacks = |member: &&ReplicaId| self.truth.get(member).is_some_and(|has| !has.contains(dot));
-            let lacking = edit.members.iter().find(lacks).filter(|_| edit.node == node);
+            let lacking = edit.members.iter().find(lacks);
             self.blind.holds(Check::Belief, lacking.is_none(), || {
                 format!("replica {node} counts {dot} as stable, and {lacking:?}, a member of its group, lacks it")
             })?;

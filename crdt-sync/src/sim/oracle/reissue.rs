@@ -15,7 +15,7 @@ use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
 
-/// What a replica has made, while nobody was shown it. It outlasts a restart.
+/// The edits that a replica may still issue again, as nobody was shown them. It outlasts a restart.
 pub(super) struct Provisional<S: Enrolled> {
     /// One for each opening with edits, oldest first.
     checkpoints: Vec<Checkpoint<S>>,
@@ -49,8 +49,10 @@ impl<S: Enrolled> Oracle<S> {
     /// Binds the dots of a new edit at a replica. Call it before the model has the edit.
     pub(super) fn bind_at(&mut self, node: usize, edit: &Delta<S>, name: Named) -> Result<(), Violation> {
         let Knowledge { may_reissue, has_edited, provisional, model, .. } = &mut self.nodes[node];
-        let Some(first) = edit.own().iter().next().filter(|_| *may_reissue) else {
-            return self.bind(edit.own(), name);
+        let first = edit.own().iter().next();
+        let first = match first {
+            Some(first) if *may_reissue => first,
+            _ => return self.bind(edit.own(), name),
         };
         let goes_on = provisional.checkpoints.last().is_some_and(|last| last.first().replica() == first.replica());
         if !std::mem::replace(has_edited, true) || !goes_on {
@@ -143,7 +145,9 @@ impl<S: Enrolled> Oracle<S> {
 
         // Edits under the node's later ids keep their dots. But they may refer to those that move, so they are
         // rewritten with them.
-        names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
+        for (dot, _) in &names {
+            checkpoint.followed_by(dot.replica());
+        }
 
         // Rolling back yields the running totals that the edits had replaced, which have to be merged again.
         let old = DotSet::from_iter([from]);

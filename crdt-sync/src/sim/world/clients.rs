@@ -93,7 +93,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             client.visit = None;
         }
 
-        let Some(replica) = self.nodes[node].replica.as_ref().filter(|_| client.visit.is_none()) else {
+        if client.visit.is_some() {
+            return Ok(None);
+        }
+        let Some(replica) = &self.nodes[node].replica else {
             return Ok(None);
         };
 
@@ -287,7 +290,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
 
         let ms = CONFIRMED_WITHIN.as_millis() as u64;
-        calls.iter().for_each(|call| self.expect(node, *call, ms));
+        for call in &calls {
+            self.expect(node, *call, ms);
+        }
         self.clients[number].visit = Some(Visit { node, life, session, stage: Stage::Confirming { calls, sight } });
         Ok(())
     }
@@ -356,7 +361,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.edits += u64::from(!delta.is_empty());
         self.tally.idle_edits += u64::from(delta.is_empty());
         self.oracle.edited(node, op, delta, ticket)?;
-        call.into_iter().for_each(|call| self.expect(node, call, CONFIRMED_WITHIN.as_millis() as u64));
+        if let Some(call) = call {
+            self.expect(node, call, CONFIRMED_WITHIN.as_millis() as u64);
+        }
         let writing = Writing { dots, received };
         self.wait_for_disk(number, node, session, News::Written(writing))
     }
@@ -424,7 +431,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Clients go home, and whatever they still wait for is of no use to them.
     pub(super) fn dismiss_clients(&mut self) {
-        self.clients.iter_mut().for_each(|client| client.visit = None);
+        for client in &mut self.clients {
+            client.visit = None;
+        }
     }
 }
 

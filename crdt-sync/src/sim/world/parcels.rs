@@ -120,8 +120,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// All up to this ticket is durable there.
     pub(super) fn hand_on(&mut self, node: usize, ticket: Ticket) {
         self.nodes[node].flushed = ticket;
-        let ready = self.parcels.iter_mut().filter(|parcel| parcel.from == node && parcel.ticket <= ticket);
-        ready.for_each(|parcel| parcel.is_out = true);
+        for parcel in &mut self.parcels {
+            if parcel.from == node && parcel.ticket <= ticket {
+                parcel.is_out = true;
+            }
+        }
     }
 
     /// A replica stopped: what it has not handed on is gone.
@@ -157,7 +160,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
         // The parcel may have shown that the store was put back. The replica has then moved its newest edits to fresh
         // dots, so their old dots count as missing before the import.
-        let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
+        let moved = if was_reissued { None } else { replica.reissued().map(|(from, _)| from) };
         let had = received_before.difference(&DotSet::from_iter(moved));
         match taken {
             Ok((fresh, _)) => {

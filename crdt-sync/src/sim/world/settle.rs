@@ -47,9 +47,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Whether all replicas are up and have received the same.
     #[must_use]
     pub fn is_settled(&self) -> bool {
-        let mut received = self.nodes.iter().map(|node| {
-            let replica = node.replica.as_ref().filter(|_| node.disk.unsafe_batches() == 0);
-            replica.map(|replica| replica.received())
+        let mut received = self.nodes.iter().map(|node| match &node.replica {
+            Some(replica) if node.disk.unsafe_batches() == 0 => Some(replica.received()),
+            _ => None,
         });
         let first = received.next().flatten();
         first.is_some() && received.all(|other| other == first)

@@ -46,8 +46,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Puts each replica that can sleep now to sleep, with the odds of the run. Does nothing unless the present step
     /// copes with sleepers.
     pub(super) fn put_some_to_sleep(&mut self) -> Result<(), Violation> {
+        if !self.sleepers.are_expected {
+            return Ok(());
+        }
+
         for node in 0..self.nodes.len() {
-            let Some((chance, percent)) = self.sleepers.odds.as_mut().filter(|_| self.sleepers.are_expected) else {
+            let Some((chance, percent)) = &mut self.sleepers.odds else {
                 break;
             };
             let place = &mut self.nodes[node];
@@ -69,7 +73,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         match *what {
             Happening::Arrives { link, generation, side, ref frame, damaged } => {
                 let end = self.links[link].ends[side];
-                let Some(peer) = end.peer.filter(|_| self.links[link].generation == generation) else {
+                if self.links[link].generation != generation {
+                    return Ok(false);
+                }
+                let Some(peer) = end.peer else {
                     return Ok(false);
                 };
                 if damaged {
@@ -80,7 +87,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             Happening::LinkDown { node, life, peer } if self.sleeps_in(node, life) => {
                 self.forget_end(node, peer);
-                self.nodes[node].sleeping.iter_mut().for_each(|sleeping| sleeping.peer_down(peer));
+                if let Some(sleeping) = &mut self.nodes[node].sleeping {
+                    sleeping.peer_down(peer);
+                }
                 self.sleepers.met.links_lost += 1;
                 Ok(true)
             }
@@ -89,7 +98,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 let place = &mut self.nodes[node];
                 if place.wake_at.take_if(|due| *due <= at).is_some() {
                     let now = place.now(at);
-                    place.sleeping.iter_mut().for_each(|sleeping| sleeping.handle_timeout(now));
+                    if let Some(sleeping) = &mut place.sleeping {
+                        sleeping.handle_timeout(now);
+                    }
                     self.drain_asleep(node)?;
                 }
                 Ok(true)

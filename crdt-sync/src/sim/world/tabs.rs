@@ -24,7 +24,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// running. The tab then hears just what it would hear if its store had been put back, and the lost edits had been
     /// removed.
     pub(super) fn looks_like_restore(&self, node: usize, dots: &DotSet) -> bool {
-        let Some(first) = dots.iter().next().filter(|_| self.role(node) == Role::Tab) else { return false };
+        if self.role(node) != Role::Tab {
+            return false;
+        }
+
+        let Some(first) = dots.iter().next() else { return false };
         let lacks_record = |peer: usize| {
             peer != node && self.nodes[peer].replica.as_ref().is_none_or(|peer| peer.lacks_record_of(first))
         };

@@ -63,8 +63,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         frame: &[u8],
         damaged: bool,
     ) -> Result<(), Violation> {
+        if self.links[link].generation != generation {
+            return Ok(());
+        }
+
         let end = self.links[link].ends[side];
-        let Some(peer) = end.peer.filter(|_| self.links[link].generation == generation) else { return Ok(()) };
+        let Some(peer) = end.peer else { return Ok(()) };
         let failed = self.nodes[end.node].replica.as_ref().is_none_or(|replica| replica.has_failed());
         let refused = self.hand_over(end.node, peer, frame)?;
         if failed || refused == Some(FrameError::Closed) {

@@ -19,7 +19,7 @@ use crate::wire::rights::ASK_RIGHTS;
 use crate::wire::transfer::{OFFER, OVER_QUOTA, PULL, TransferMessage};
 use crate::wire::{
     Answer, Ask, AskRights, CancelReason, Cell, Finish, Hello, Message, Record, Refuse, RepairId, SlotMessage,
-    SummaryOf, Verdict,
+    SummaryOf, Verdict, each_writer,
 };
 
 /// Bytes of a tab's edit.
@@ -151,29 +151,51 @@ impl<S: Model> Message<S> {
     /// Passes each replica id in the body to `take`, some more than once. The writer builds the dictionary from them,
     /// and the reader checks that a frame brings no unused id.
     pub(super) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
-        let mut each = |set: &DotSet| set.runs().for_each(|(id, ..)| take(id));
         match self {
-            Self::Open(open) => [Some(open.replica), open.former].into_iter().flatten().for_each(take),
-            Self::Push(records) => records.iter().for_each(|record| record.each_id(take)),
-            Self::Have(dots) | Self::Want(dots) | Self::NotInLog(dots) => each(dots),
-            Self::Prune(writers) | Self::Graft(writers) => writers.iter().for_each(|writer| take(*writer)),
-            Self::Hello(hello) => {
-                if let Some(summary) = &hello.summary {
-                    summary.sets().for_each(each);
+            Self::Open(open) => {
+                take(open.replica);
+                if let Some(former) = open.former {
+                    take(former);
                 }
             }
-            Self::Summary(summary) => summary.sets().for_each(each),
+            Self::Push(records) => {
+                for record in records {
+                    record.each_id(take);
+                }
+            }
+            Self::Have(dots) | Self::Want(dots) | Self::NotInLog(dots) => each_writer(dots, take),
+            Self::Prune(writers) | Self::Graft(writers) => {
+                for writer in writers {
+                    take(*writer);
+                }
+            }
+            Self::Hello(hello) => {
+                if let Some(summary) = &hello.summary {
+                    for set in summary.sets() {
+                        each_writer(set, take);
+                    }
+                }
+            }
+            Self::Summary(summary) => {
+                for set in summary.sets() {
+                    each_writer(set, take);
+                }
+            }
             // `own` has the dots of all these entries.
-            Self::Entries { entries, .. } => each(entries.own()),
-            Self::LiveSet { live, .. } => each(live),
-            Self::Transfer(_, TransferMessage::Kept(dots)) => each(dots),
+            Self::Entries { entries, .. } => each_writer(entries.own(), take),
+            Self::LiveSet { live, .. } => each_writer(live, take),
+            Self::Transfer(_, TransferMessage::Kept(dots)) => each_writer(dots, take),
             Self::Ask(ask) => {
-                each(&ask.need);
-                ask.pass_to.iter().for_each(|voter| take(*voter));
+                each_writer(&ask.need, take);
+                for voter in &ask.pass_to {
+                    take(*voter);
+                }
             }
             Self::Answer(answer) => {
-                each(&answer.frontier);
-                answer.of.into_iter().for_each(take);
+                each_writer(&answer.frontier, take);
+                if let Some(voter) = answer.of {
+                    take(voter);
+                }
             }
             Self::Slot(message) => message.each_id(take),
             Self::AskVoters => {}
@@ -183,15 +205,21 @@ impl<S: Model> Message<S> {
             #[cfg(feature = "drive")]
             Self::Group(message) => message.each_id(take),
             Self::Finish(finish) => {
-                [&finish.since, &finish.since_ahead, &finish.frontier, &finish.kept, &finish.retired]
-                    .into_iter()
-                    .for_each(each);
+                for set in [&finish.since, &finish.since_ahead, &finish.frontier, &finish.kept, &finish.retired] {
+                    each_writer(set, take);
+                }
             }
-            Self::Known(rows) => rows.iter().for_each(|(replica, dots)| {
-                take(*replica);
-                dots.runs().for_each(|(id, ..)| take(id));
-            }),
-            Self::Retirements(rows) => rows.iter().for_each(|(replica, _)| take(*replica)),
+            Self::Known(rows) => {
+                for (replica, dots) in rows {
+                    take(*replica);
+                    each_writer(dots, take);
+                }
+            }
+            Self::Retirements(rows) => {
+                for (replica, _) in rows {
+                    take(*replica);
+                }
+            }
             Self::Lent { replica, .. } | Self::Return { replica, .. } => take(*replica),
             Self::Refuse(_)
             | Self::Same(_)
@@ -221,12 +249,16 @@ impl<S: Model> Message<S> {
                 to.varint(records.len() as u64);
                 let mut before = Before::default();
                 // Each record is encoded relative to the previous one, which `before` describes.
-                records.iter().for_each(|record| record.write(&mut before, to));
+                for record in records {
+                    record.write(&mut before, to);
+                }
             }
             Self::Have(dots) | Self::Want(dots) | Self::NotInLog(dots) => to.dot_set(dots),
             Self::Prune(writers) | Self::Graft(writers) => {
                 to.varint(writers.len() as u64);
-                writers.iter().for_each(|writer| to.id(*writer));
+                for writer in writers {
+                    to.id(*writer);
+                }
             }
             Self::Borrow => {}
             Self::Hello(hello) => hello.write(to),
@@ -301,7 +333,9 @@ impl<S: Model> Message<S> {
             Self::Answer(answer) => {
                 to.varint(answer.call);
                 to.byte(code_of(&VERDICTS, &answer.verdict) | flag(7, answer.of.is_some()));
-                answer.of.into_iter().for_each(|voter| to.id(voter));
+                if let Some(voter) = answer.of {
+                    to.id(voter);
+                }
                 to.few_dots(&answer.frontier);
             }
             Self::Slot(message) => message.write(to),
@@ -318,7 +352,7 @@ impl<S: Model> Message<S> {
         }
     }
 
-    /// Decodes the body of a frame of this `kind`, which must be a known one, and enforces the limits on its counts.
+    /// Decodes the body of a frame of this `kind`, and enforces the limits on its counts.
     ///
     /// The argument of `from.count` is the least size of one item, so that no count can exceed the bytes that are left.
     pub(super) fn read_body(
@@ -328,6 +362,7 @@ impl<S: Model> Message<S> {
         limits: &Limits,
         from: &mut Decoder<'_>,
     ) -> Result<Self, FrameError> {
+        debug_assert!(super::is_known(kind), "the reader has skipped or refused an unknown kind");
         Ok(match kind {
             OPEN => Self::Open(Open::read(scope, from)?),
             REFUSE => {
@@ -496,7 +531,9 @@ impl Ask {
 
         if !self.pass_to.is_empty() {
             to.varint(self.pass_to.len() as u64);
-            self.pass_to.iter().for_each(|voter| to.id(*voter));
+            for voter in &self.pass_to {
+                to.id(*voter);
+            }
         }
     }
 
@@ -649,7 +686,11 @@ impl Finish {
         // After records of a log there are neither entries nor a sum.
         let entries = self.entry_count != 0 || self.entry_hash != 0;
         to.byte(sets | flag(5, entries) | flag(6, self.check != 0));
-        self.sets().into_iter().filter(|set| !set.is_empty()).for_each(|set| to.few_dots(set));
+        for set in self.sets() {
+            if !set.is_empty() {
+                to.few_dots(set);
+            }
+        }
         if entries {
             to.varint(self.entry_count);
             write_u64(self.entry_hash, to);

@@ -95,7 +95,9 @@ pub(crate) fn write_live(set: &DotSet, to: &mut Encoder<'_>) {
         if as_bits < as_runs as u64 {
             let mut bits = vec![0u8; as_bits as usize];
             for (first, last) in runs {
-                (first - base..=last - base).for_each(|at| bits[at as usize / 8] |= 1 << (at % 8));
+                for at in first - base..=last - base {
+                    bits[at as usize / 8] |= 1 << (at % 8);
+                }
             }
             to.varint(as_bits << 1 | 1);
             to.raw(&bits);
@@ -149,9 +151,9 @@ pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSe
             return Err(FrameError::too_large("live_set_bytes_max", limits.live_set_bytes_max as u64));
         }
         left = row.left;
-        row.runs.into_iter().for_each(|(first, last)| {
+        for (first, last) in row.runs {
             set.insert_run(replica, first, last);
-        });
+        }
     }
     Ok(set)
 }

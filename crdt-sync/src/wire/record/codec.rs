@@ -22,7 +22,7 @@ use crdt_core::{DecodeError, ReplicaId, Timestamp};
 
 use crate::model::{DataType, DeltaOps as _, Model, data_type};
 use crate::primitives::{FrameError, Limits, Own};
-use crate::wire::{Extension, Payload, Record};
+use crate::wire::{Extension, Payload, Record, each_writer};
 
 /// The version of the form that stands alone, unless its data needs a higher one.
 const ALONE: u8 = 1;
@@ -77,7 +77,9 @@ impl<S: Model> Record<S> {
         let mut to = Encoder::new(&ids);
         to.byte(ALONE);
         to.varint(ids.len() as u64);
-        ids.as_slice().iter().for_each(|id| to.raw(&id.to_bytes()));
+        for id in ids.as_slice() {
+            to.raw(&id.to_bytes());
+        }
         self.write(&mut Before::default(), &mut to);
         crate::wire::frame::with_version(to)
     }
@@ -153,9 +155,9 @@ impl<S: Model> Record<S> {
     /// Every id that its bytes name, some more than once.
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         take(self.own.replica);
-        self.after.runs().for_each(|(id, ..)| take(id));
+        each_writer(&self.after, take);
         match &self.payload {
-            Payload::Edit(delta) => delta.retired().runs().for_each(|(id, ..)| take(id)),
+            Payload::Edit(delta) => each_writer(delta.retired(), take),
             Payload::Retire { replica, .. } => take(*replica),
         }
     }
