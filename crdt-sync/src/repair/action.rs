@@ -34,8 +34,6 @@ pub(crate) enum RepairAction<S: Model, D: DeltaOf<Model = S> = <S as Model>::Del
         received: DotSet,
         /// The newest of those dots in causal order.
         frontier: DotSet,
-        /// The method that found the difference.
-        tier: RepairTier,
     },
     /// Store these entries of an unfinished repair, so that they need not be sent again.
     Stage(Vec<(Dot, Vec<u8>)>),

@@ -531,7 +531,6 @@ fn inject_commit_before_finish<S: Model>(repair: RepairId, theirs: &PeerSnapshot
             delta: cx.view.state.data_type().new_delta(),
             received: theirs.received.clone(),
             frontier: theirs.frontier.clone(),
-            tier: RepairTier::Sketch,
         });
     }
     let _ = (repair, theirs, cx);
@@ -547,7 +546,6 @@ fn inject_commit_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, cx: &
             delta: entries.clone(),
             received: crate::model::DeltaOps::own(entries).clone(),
             frontier: DotSet::new(),
-            tier: RepairTier::Sketch,
         });
     }
     let _ = (repair, entries, cx);

@@ -171,7 +171,6 @@ impl<S: Model> Exchange<S> {
             delta: conclusion.delta,
             received: theirs.received.clone(),
             frontier: theirs.frontier.clone(),
-            tier,
         });
         if cx.link.one_way {
             return self.end_without_reply(tier, cx);
@@ -287,7 +286,7 @@ impl<S: Model> Exchange<S> {
     ) -> Step {
         let peer = cx.peer;
         let repair = self.id;
-        cx.out.push(RepairAction::Commit { peer, repair, delta, received, frontier, tier });
+        cx.out.push(RepairAction::Commit { peer, repair, delta, received, frontier });
         self.phase = Phase::Committing { joined, check, tier };
         Step::Continue
     }

@@ -225,7 +225,7 @@ impl<S: DotStore> World<S> {
                     pushed.into_iter().for_each(|index| self.post(at, peer, Item::Record(index)));
                     self.post(at, peer, Item::Message(then));
                 }
-                RepairAction::Commit { peer, repair, delta, received, frontier, .. } => {
+                RepairAction::Commit { peer, repair, delta, received, frontier } => {
                     let node = &mut self.nodes[at];
                     node.merge(&delta);
                     node.frontier = join_frontiers((&node.frontier, &node.received), (&frontier, &received));

@@ -11,7 +11,7 @@ use super::node::{Item, World};
 use super::random::Random;
 use crate::model::data_type;
 use crate::primitives::{Config, Mode, Plan, RepairTier};
-use crate::repair::Repairs;
+use crate::repair::{Permit, Repairs};
 use crate::wire::Message;
 
 #[test]
@@ -184,7 +184,7 @@ fn two_repairs_with_the_same_name_do_not_wait_for_each_other() {
 #[test]
 fn a_turn_that_was_not_used_at_once_gives_no_second_permit() {
     let mut world = World::<OrSet<u64>>::new(3, |config| config.limits.repairs_max = 1);
-    world.nodes[0].repairs.turn = Some(crate::primitives::PeerId(1));
+    world.nodes[0].repairs.turn = Some((crate::primitives::PeerId(1), Permit));
     world.edit(2, |set| _ = set.insert(2_u64));
     world.open(2, 0);
     world.deliver(2, 0);

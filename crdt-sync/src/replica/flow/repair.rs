@@ -269,7 +269,7 @@ impl<S: Model> Replica<S> {
                 RepairAction::Send(to, message) => self.send(to, message),
                 RepairAction::PushFromLog { peer, dots, then } => self.push_from_log(peer, dots, then, now),
                 // Merge the result and store it. The repair goes on once that batch is durable.
-                RepairAction::Commit { peer, repair, delta, received, frontier, tier: _ } => {
+                RepairAction::Commit { peer, repair, delta, received, frontier } => {
                     self.note_peer_has(peer, &received, now);
                     self.report_peer_has(peer);
                     self.merge_remote_state(Cow::Owned(delta), &received, &frontier, Some(peer), now);
