@@ -34,8 +34,6 @@ pub(crate) struct Asked {
     /// It says that it is another relay, and for whom it comes.
     pub(crate) relay: Option<Who>,
     pub(crate) seats: Option<Arc<Seats>>,
-    /// It offers the subprotocol, as the JavaScript package does.
-    pub(crate) has_protocol: bool,
     pub(crate) has_channels: bool,
     /// It is a relay with the same database, and has shown this one's secret.
     pub(crate) is_forwarded: bool,
@@ -142,7 +140,6 @@ pub(crate) fn check<'a>(
         // Accept the subprotocol for one document if it is offered, but prefer the one for many channels.
         let mut response = echo_protocol(request, response)?;
         asked.has_channels = agree_on(mux::PROTOCOL, request, &mut response);
-        asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)
     }
 }
