@@ -29,7 +29,7 @@ mod voting;
 #[cfg(feature = "engine")]
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
 #[cfg(feature = "drive")]
-pub use flow::peers::ReplicaStatus;
+pub use flow::drive::peers::ReplicaStatus;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(crate) use flow::sleep::Sleeping;
 pub use flow::tentative::Tentative;
@@ -214,12 +214,6 @@ impl<S: Model> Replica<S> {
         S: crate::model::Holds<D>,
     {
         S::as_state(self.model_state())
-    }
-
-    /// Returns whether edits have taken effect here whose batch is still to be made.
-    #[cfg(feature = "sim")]
-    pub(crate) fn has_batch_put_off(&self) -> bool {
-        self.journal.is_put_off()
     }
 
     pub(crate) fn is_sequenced(&self) -> bool {

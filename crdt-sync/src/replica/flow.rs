@@ -50,36 +50,26 @@ mod ask;
 mod commit;
 mod conflicts;
 mod connect;
+#[cfg(feature = "drive")]
+pub(super) mod drive;
 mod edit;
-#[cfg(feature = "drive")]
-mod group;
-#[cfg(feature = "relay")]
-mod guest;
-#[cfg(feature = "drive")]
-mod hint;
 mod id_conflict;
 mod ids;
-#[cfg(feature = "drive")]
-mod load;
 mod open;
 mod parcels;
-#[cfg(feature = "drive")]
-pub(super) mod peers;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
 mod push;
 mod quota;
 mod receive;
+#[cfg(feature = "relay")]
+mod relay;
 mod repair;
-#[cfg(feature = "drive")]
-mod sequenced;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(super) mod sleep;
 pub(super) mod tentative;
 mod timers;
-#[cfg(feature = "drive")]
-mod touched;
 mod typed;
 
 use super::Replica;

@@ -10,15 +10,10 @@
 //! *group*. A *sequencer* is an external system that orders them instead. A replica *seeks* voters from the first call
 //! that needs some.
 
-#[cfg(feature = "relay")]
-use crdt_core::ReplicaId;
-
 use crate::model::{Model, StateOps as _};
 use crate::primitives::{Now, PeerId, is_group};
 use crate::replica::Replica;
 use crate::replica::view::{Told, View};
-#[cfg(feature = "relay")]
-use crate::replica::voting::{Alone, Mandate};
 use crate::wire::{Announcement, Message};
 
 impl<S: Model> Replica<S> {
@@ -26,11 +21,6 @@ impl<S: Model> Replica<S> {
     /// [voters](crate::Config::voters), a call that needs some waits for the homes to name theirs.
     pub fn expect_homes(&mut self, count: usize) {
         self.voting.expect_homes(count);
-    }
-
-    #[cfg(feature = "websocket")]
-    pub(crate) fn homes_expected(&self) -> usize {
-        self.voting.homes()
     }
 
     /// Asks the [homes](Self::set_home) for their voters from now on, unless some are configured. Returns whether this replica
@@ -43,35 +33,6 @@ impl<S: Model> Replica<S> {
         self.view().may_have_voters()
     }
 
-    /// Makes this the replica of a relay, which tells its clients who votes. If it has no voters, `alone` lets its
-    /// store be the only one. `former` are the ids of the stores from whose backups that store was restored.
-    #[cfg(feature = "relay")]
-    pub(crate) fn announce_voters(&mut self, alone: Option<Alone>, former: &[ReplicaId], now: Now) {
-        self.voting.serve(alone, former);
-        self.update_voters(now);
-    }
-
-    /// Explains why this relay offers no voter although a call needs one: returns the mandate of its store, which does
-    /// not cover this scope. Returns `None` if there are voters or a sequencer, none were needed, or the store does not
-    /// vote alone. The relay warns its operator of that.
-    #[cfg(feature = "relay")]
-    pub(crate) fn abstention(&self) -> Option<Mandate> {
-        let has_none = self.voting.seeks() && self.config.voters.is_none() && !self.voting.is_sequenced();
-        self.voting.alone().filter(|_| has_none).map(|alone| alone.mandate)
-    }
-
-    /// Makes this voter's word on what is newest count only once a batch is durable that began after the question. That
-    /// is for a store which another replica can take over, and which refuses the batches of this one then.
-    #[cfg(feature = "relay")]
-    pub(crate) fn fence_answers(&mut self) {
-        self.voting.fence_answers();
-    }
-
-    #[cfg(feature = "drive")]
-    pub(crate) fn is_fenced(&self) -> bool {
-        self.voting.is_fenced()
-    }
-
     /// Demands a new batch if answers are fenced. Nothing more is sent or [shown](Self::shown_with) before that is
     /// durable.
     pub(crate) fn fence(&mut self, now: Now) {
@@ -79,11 +40,6 @@ impl<S: Model> Replica<S> {
             self.journal.demand_batch();
             self.commit_received(now);
         }
-    }
-
-    #[cfg(feature = "drive")]
-    pub(crate) fn votes_alone(&self) -> bool {
-        self.voting.alone().is_some()
     }
 
     pub(super) fn ask_for_voters(&mut self, link: PeerId) {
@@ -156,6 +112,3 @@ impl<S: Model> Replica<S> {
         }
     }
 }
-
-#[cfg(all(test, feature = "relay"))]
-mod tests;

@@ -70,12 +70,6 @@ impl<S: Model> Replica<S> {
         self.rights.cancel(call);
     }
 
-    /// Begins a call that is answered at the time `by`, for callers that have no clock.
-    #[cfg(feature = "drive")]
-    pub(crate) fn wake_at(&mut self, by: Steady, now: Now) -> Call {
-        self.with_calls(|calls, cx| calls.begin_alarm(cx, by, now))
-    }
-
     /// Lets each part do the work that the last input has made possible, and answers the calls that are complete.
     ///
     /// It runs at the end of each input, so that an answer is about the state that its reader finds.
@@ -331,14 +325,6 @@ impl<S: Model> Replica<S> {
         self.calls.age(&self.view(), now)
     }
 
-    /// Returns whether [`achieved`](Self::achieved) has requested a question to the voters that is due now. A driver
-    /// that only reads would not notice that new timeout by itself.
-    #[cfg(feature = "drive")]
-    #[inline]
-    pub(crate) fn is_confirmation_due(&self, now: Now) -> bool {
-        self.calls.confirmation_due().is_some_and(|due| due <= now.steady)
-    }
-
     #[inline]
     pub(crate) fn check_level(&self, level: &Level) -> Result<(), LevelError> {
         let of_voters = if self.is_sequenced() { level.beside_order(false) } else { *level };
@@ -369,15 +355,6 @@ impl<S: Model> Replica<S> {
             return self.journal.frontier().clone();
         }
         self.journal.newest()
-    }
-
-    /// Returns the same as [`newest`](Self::newest), if everything here may be shown without a wait for the disk.
-    #[cfg(feature = "drive")]
-    #[inline]
-    pub(crate) fn newest_if_durable(&self) -> Option<&DotSet> {
-        let is_closed = self.journal.is_closed();
-        let is_durable = !self.journal.has_disk() || self.shown_with() <= self.journal.durable_ticket();
-        (is_closed && is_durable && !self.journal.has_failed()).then_some(self.journal.frontier())
     }
 
     /// A token for somebody who has read everything that is here. Hand it out once the ticket is

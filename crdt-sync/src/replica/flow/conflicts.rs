@@ -94,13 +94,6 @@ impl<S: Model> Replica<S> {
         self.state.removed_around(self.conflicts.as_ref()?.watch(), path)
     }
 
-    /// Returns the conflicts of the events that were not polled yet, one slice for each event. A driver stores them
-    /// with the batch of their merge, so that a crash before the event loses no report.
-    #[cfg(feature = "documents")]
-    pub(crate) fn queued_conflicts(&self) -> impl Iterator<Item = &[Conflict]> {
-        self.events.iter().filter_map(|event| if let Event::Conflicts(all) = event { Some(&all[..]) } else { None })
-    }
-
     /// Takes the snapshot that [`after_watched_merge`](Self::after_watched_merge) needs: the places that `delta`
     /// affects, and what its sender had seen, as far as `arrival` tells. Call this just before the merge.
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {

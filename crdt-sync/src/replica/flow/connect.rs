@@ -112,12 +112,6 @@ impl<S: Model> Replica<S> {
         self.links.set_certificate(peer, certificate);
     }
 
-    /// Makes `owners` check the ids of the peer on this link. Call this before you pass in the first frame.
-    #[cfg(feature = "relay")]
-    pub(crate) fn set_owners(&mut self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>) {
-        self.links.set_owners(peer, owners);
-    }
-
     /// Sends a gossip message: membership data of the driver, or presence of the application. It is not stored.
     pub fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
         if self.links.get(peer).is_some_and(Peer::is_open) {
@@ -363,14 +357,6 @@ impl<S: Model> Replica<S> {
                 OPEN => self.links.note_knows_another(from),
                 _ => {}
             },
-        }
-    }
-
-    /// Forgets a peer that wants no link, unless it has ever counted. It is then neither waited for, nor taken for a member.
-    #[cfg(feature = "drive")]
-    fn forget_stranger(&mut self, link: PeerId) {
-        if let Some(id) = self.links.get(link).and_then(Peer::member).filter(|id| self.roster.is_stranger(*id)) {
-            self.roster.forget(id);
         }
     }
 

@@ -86,25 +86,6 @@ impl<S: Model> Replica<S> {
         is_reissued
     }
 
-    /// Checks the records of a frame from a message system, and reissues the own edits that clash with them.
-    #[cfg(feature = "drive")]
-    pub(super) fn reissue_on_conflict_with_hint(
-        &mut self,
-        records: &[Arc<Record<S>>],
-        postmark: Option<crate::primitives::Opening>,
-        now: Now,
-    ) {
-        // For each own id with edits that can still be reissued, find the greatest dot that the records name. The
-        // postmark names the run that has made their edits.
-        let named = self
-            .rescue
-            .reissuable(&self.state)
-            .runs()
-            .filter_map(|(id, ..)| Dot::new(id, last_in(records, id)))
-            .collect();
-        self.reissue_on_conflict(&Shown { records, openings: postmark.as_slice(), ..Shown::of(&named) }, now);
-    }
-
     /// Returns whether a message has to be held back, because it names dots of unsent own edits or would reveal these
     /// edits. On the way it asks for a proof, or reissues the edits.
     fn must_hold_back(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
@@ -488,27 +469,12 @@ impl<S: Model> Replica<S> {
         self.restart_repairs(now);
     }
 
-    /// Returns whether this dot was received, but the log has no record that begins with it. No proof can be given for
-    /// it then.
-    #[cfg(feature = "sim")]
-    pub(crate) fn lacks_record_of(&self, dot: Dot) -> bool {
-        self.journal.received().contains(dot) && self.journal.log().hash_of(dot).is_none()
-    }
-
     pub(crate) fn may_reissue(&self) -> bool {
         self.rescue.may_reissue()
     }
 
     pub(crate) fn reissued(&self) -> Option<(DotRun, DotRun)> {
         self.rescue.reissued()
-    }
-
-    /// Makes a replica that was just opened behave as that of a page does. It goes on writing rows for the simulated disk.
-    #[cfg(feature = "sim")]
-    pub(crate) fn act_as_page(&mut self, is_shared: bool) {
-        self.rescue.keep_hashes(&self.state, self.journal.log());
-        self.journal.deny_rows();
-        self.guard_edits(self.unsent(), is_shared);
     }
 
     /// Fixes the dots of the own edits when another tab connects. It may have read them from the shared store, so it
@@ -522,7 +488,7 @@ impl<S: Model> Replica<S> {
 
 /// Returns the greatest counter of an id that these records name: as their own dots, as causes, or as removed dots.
 /// That shows how far their sender knows the id to be used.
-fn last_in<S: Model>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
+pub(super) fn last_in<S: Model>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
     let in_record = |record: &Arc<Record<S>>| {
         let own = if record.own.replica == id { record.own.last } else { 0 };
         let removed = if let Payload::Edit(delta) = &record.payload { delta.retired().last(id) } else { 0 };

@@ -234,39 +234,6 @@ impl<S: Model> Replica<S> {
         self.commit(now);
     }
 
-    /// Wants to write under this id, which somebody else has kept for it: a relay has one for all its documents. Whether
-    /// this store had used it before and was lost, only others can tell. So it is treated like an id from before a start of
-    /// the machine: it is taken, with its vote, once enough voters have brought what they have.
-    #[cfg(feature = "relay")]
-    pub(crate) fn stand_as(&mut self, id: ReplicaId) {
-        let was_used = self.journal.received().last(id) > 0 || self.roster.retired().contains_key(&id);
-        if self.identity.stand_as(&self.config, id, was_used) {
-            self.journal.save_meta();
-        }
-    }
-
-    /// Stands for an id like [`stand_as`](Self::stand_as), in the place of a store that is lost and may have written
-    /// under it.
-    #[cfg(feature = "relay")]
-    pub(crate) fn inherit(&mut self, id: ReplicaId) {
-        self.identity.note_heir();
-        if self.identity.stand_as(&self.config, id, self.roster.retired().contains_key(&id)) {
-            self.journal.save_meta();
-        }
-    }
-
-    /// Returns whether it is one of the voters, perhaps one that has no vote yet.
-    #[cfg(feature = "relay")]
-    pub(crate) fn stands(&self) -> bool {
-        self.identity.stands(&self.config)
-    }
-
-    /// Returns whether it has accepted a commit, and does not know yet what came of it.
-    #[cfg(feature = "relay")]
-    pub(crate) fn awaits_decision(&self) -> bool {
-        self.order.open_slot(&self.view()).is_some()
-    }
-
     /// Supplies ids that this replica can lend to browser tabs. Generate them for this call, with the random generator of
     /// the system.
     pub fn offer_ids(&mut self, fresh: impl IntoIterator<Item = ReplicaId>) {
@@ -372,32 +339,5 @@ impl<S: Model> Replica<S> {
             self.journal.save_meta();
             self.commit(now);
         }
-    }
-}
-
-#[cfg(all(test, feature = "relay"))]
-mod tests {
-    use super::*;
-    use crate::persistence::{Loaded, MemoryStorage, Storage as _};
-    use crate::primitives::{Config, ScopeId, Voters};
-
-    #[test]
-    fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {
-        let config = Config::new(ScopeId::named("old"));
-        let id = ReplicaId::from_u128;
-        let open = |loaded, config, fresh| {
-            Replica::<crdt_core::OrSet<u8>>::open(loaded, config, id(fresh), [0; 32], Now::default()).unwrap()
-        };
-        let mut store = MemoryStorage::new();
-        store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
-
-        let voters = Voters::new([1, 2, 3].map(id)).ok();
-        let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
-        replica.stand_as(id(1));
-        assert!(replica.stands());
-        replica.try_resume_former_id(true, Now::default());
-        assert_eq!(replica.id(), id(71), "it has not met the other voters");
-        replica.adopt_id(id(72), Now::default());
-        assert!(replica.stands(), "also after it has lost the id of this run");
     }
 }

@@ -90,19 +90,6 @@ impl<S: Model> Replica<S> {
         self.export_answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
     }
 
-    /// Exports a parcel for any peer that has received the dots `base`, without a request. Fails once its entries take
-    /// more than `bytes_max`.
-    #[cfg(feature = "drive")]
-    pub(crate) fn export_since(
-        &mut self,
-        base: &DotSet,
-        bytes_max: usize,
-        now: Now,
-    ) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        self.commit_before_parcel(now)?;
-        self.export_answer(&Asked::having(base), &[], bytes_max, u32::MAX, now)
-    }
-
     /// Imports a parcel that a peer made with [`export`](Self::export) or [`export_all`](Self::export_all). Afterwards
     /// this replica has everything that the peer had. The import is atomic: all or nothing.
     ///
@@ -162,7 +149,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Closes the open record into a batch, as a parcel speaks only of closed records. Fails if the store has failed.
-    fn commit_before_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
+    pub(super) fn commit_before_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
         if self.journal.has_failed() {
             return Err(ParcelError::StoreFailed);
         }
@@ -179,33 +166,26 @@ impl<S: Model> Replica<S> {
 
     /// Reads the head of a request or parcel, and validates that its sender has the same protocol, scope, mode and
     /// schema.
-    fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
+    pub(super) fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
         let unpacked = unpack(self.data_type(), kind, bytes, self.links.seed(), &self.config)?;
         self.incompatibility(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
     }
 
-    /// Reads only the openings of a parcel whose dots are all here. They may show that its sender has other edits under
-    /// those dots.
-    #[cfg(feature = "engine")]
-    pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
-        let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
-
-        // The openings come first, and are collected on the way to the first other message.
-        messages.next(self.data_type())?;
-        self.take_parcel_openings(open.replica, &messages.openings, now);
-        Ok(())
-    }
-
     /// Handles the openings in a parcel from the replica `packer`. One of this replica's id may show that the store is
     /// an older copy. Those of other replicas are stored, so that their writers can be told of them later.
-    fn take_parcel_openings(&mut self, packer: ReplicaId, openings: &[crate::primitives::Opening], now: Now) {
+    pub(super) fn take_parcel_openings(
+        &mut self,
+        packer: ReplicaId,
+        openings: &[crate::primitives::Opening],
+        now: Now,
+    ) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
     }
 
     /// Packs what a replica lacks, and notes that own edits have left. `asker` has the present and the former id of the
     /// replica that has asked, if one has.
-    fn export_answer(
+    pub(super) fn export_answer(
         &mut self,
         asked: &Asked,
         asker: &[ReplicaId],

@@ -54,4 +54,22 @@ impl<S: Model> Replica<S> {
     pub(crate) fn checkpoint_firsts(&self) -> Vec<Dot> {
         self.rescue.checkpoint_firsts(&self.state)
     }
+
+    /// Returns whether edits have taken effect here whose batch is still to be made.
+    pub(crate) fn has_batch_put_off(&self) -> bool {
+        self.journal.is_put_off()
+    }
+
+    /// Returns whether this dot was received, but the log has no record that begins with it. No proof can be given for
+    /// it then.
+    pub(crate) fn lacks_record_of(&self, dot: Dot) -> bool {
+        self.journal.received().contains(dot) && self.journal.log().hash_of(dot).is_none()
+    }
+
+    /// Makes a replica that was just opened behave as that of a page does. It goes on writing rows for the simulated disk.
+    pub(crate) fn act_as_page(&mut self, is_shared: bool) {
+        self.rescue.keep_hashes(&self.state, self.journal.log());
+        self.journal.deny_rows();
+        self.guard_edits(self.unsent(), is_shared);
+    }
 }

@@ -38,19 +38,6 @@ impl<S: Model> Replica<S> {
         editor(&mut self.state, &mut writer, effect)?.map(|delta| self.propose_delta(delta, by, now)).transpose()
     }
 
-    /// Returns how many dots the commits of all other groups have taken. A group begins after all earlier commits. So
-    /// this, plus the counter of a commit that was drafted on this state, is that commit's position in the whole order.
-    /// It looks at every writer.
-    #[cfg(feature = "drive")]
-    pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
-        let is_earlier = |id| id != self.voting.group() && crate::primitives::is_group(self.config.scope, id);
-        let received = self.journal.received();
-
-        // A group's dots may lie in several runs. The end of its last run is the number of dots that it has taken.
-        let last_runs = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
-        last_runs.fold(0, |sum, (.., last)| sum.saturating_add(last))
-    }
-
     /// Returns a writer whose first dot names the open slot. Fails if this replica cannot propose a commit now.
     fn writer_for_open_slot(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;

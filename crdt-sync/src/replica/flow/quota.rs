@@ -35,34 +35,9 @@ impl<S: Model> Replica<S> {
         self.quota.set(bytes_max);
     }
 
-    /// Makes the quota also limit the memory that the data takes. `seed` is a random number for hash tables.
-    #[cfg(feature = "relay")]
-    pub(crate) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
-        self.quota.limit_memory(bytes_max, seed);
-    }
-
-    /// Changes the limit that [`limit_memory`](Self::limit_memory) has set.
-    #[cfg(feature = "relay")]
-    pub(crate) fn set_memory_quota(&mut self, bytes_max: u64) {
-        self.quota.set_memory(bytes_max);
-    }
-
     /// The size of the data as a quota counts it: its encoded bytes, and 8 more for each entry. This encodes the whole state.
     pub fn data_bytes(&mut self) -> u64 {
         self.quota.measure::<S>(&self.state)
-    }
-
-    /// Returns the amount of entries that unfinished repairs hold in memory. A relay charges it to its memory budget.
-    #[cfg(feature = "relay")]
-    pub(crate) fn unmerged(&self) -> crate::repair::Amount {
-        self.delivery.repairs.unmerged()
-    }
-
-    /// Returns the bytes that are buffered for long messages which have arrived only in part. A relay charges them to
-    /// its memory budget.
-    #[cfg(feature = "relay")]
-    pub(crate) fn unfinished_bytes(&self) -> usize {
-        self.links.unfinished_bytes()
     }
 
     /// Checks that the data would stay within the quota if this delta were merged. This is the body of

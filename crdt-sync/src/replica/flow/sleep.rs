@@ -7,6 +7,8 @@
 //! a peer sends when it opens a repair (anti-entropy). So a peer that has the same data is answered without waking.
 
 mod inputs;
+#[cfg(feature = "relay")]
+mod relay;
 
 use std::collections::VecDeque;
 
@@ -261,16 +263,6 @@ impl<S: Model> Sleeping<S> {
         self.into_replica(state)
     }
 
-    /// Turns this into a failed replica, as the store could not be loaded. That takes no input, and panics if its data
-    /// is read.
-    #[cfg(feature = "relay")]
-    pub(crate) fn give_up(self) -> Replica<S> {
-        let state = self.data.state_with_seed(0);
-        let (mut replica, _) = self.into_replica(state);
-        replica.persist_failed(replica.journal.last_ticket());
-        replica
-    }
-
     /// Moves all parts into a replica with this state, and returns it with the deferred inputs.
     fn into_replica(self, state: Box<S::State>) -> (Replica<S>, Deferred<S>) {
         let replica = Replica {
@@ -298,17 +290,5 @@ impl<S: Model> Sleeping<S> {
             stats: self.stats,
         };
         (replica, Deferred(self.deferred))
-    }
-
-    /// Estimates the memory that the sleeping replica takes, with its links.
-    #[cfg(feature = "relay")]
-    pub(crate) fn memory_bytes(&self) -> usize {
-        /// A run of dots in a set.
-        const RUN_BYTES: usize = 40;
-        /// The version, the received and the durable dots, the stable ones, and the newest of a repair.
-        const SETS: usize = 5;
-        let of_link = |peer: &Peer| size_of::<Peer>() + peer.reader.past_bytes() + RUN_BYTES * peer.acked.run_count();
-        let links: usize = self.links.peers().values().map(of_link).sum();
-        size_of::<Self>() + SETS * RUN_BYTES * self.state.seen.run_count() + links
     }
 }

@@ -270,7 +270,7 @@ impl<S: Model> Sleeping<S> {
     }
 
     /// Queues a message for a peer, unless its link is closed.
-    fn send(&mut self, to: PeerId, message: Message<S>) {
+    pub(super) fn send(&mut self, to: PeerId, message: Message<S>) {
         if self.links.get(to).is_some_and(Peer::is_open) {
             self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
         }
@@ -288,31 +288,5 @@ impl<S: Model> Sleeping<S> {
 
     pub(crate) fn poll_event(&mut self) -> Option<Event> {
         self.events.pop_front()
-    }
-}
-
-#[cfg(feature = "relay")]
-impl<S: Model> Sleeping<S> {
-    pub(crate) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
-        self.send(peer, Message::Gossip(bytes));
-    }
-
-    /// Changes the limits on the encoded size and on the memory of the data, without waking the replica.
-    pub(crate) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
-        self.quota.set(bytes_max);
-        self.quota.set_memory(memory_max);
-    }
-
-    pub(crate) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
-        self.links.set_backlog(peer, bytes);
-    }
-
-    /// Returns how many records this link has brought that were new here.
-    pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
-        self.links.get(peer).map_or(0, |peer| peer.records_fresh)
-    }
-
-    pub(crate) fn stats(&self) -> crate::wire::Stats {
-        self.stats.clone()
     }
 }

@@ -13,7 +13,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Collects the paths that a delta writes to or removes from. Call this before it is merged.
-    pub(super) fn note_touched(&mut self, delta: &S::Delta) {
+    pub(in crate::replica) fn note_touched(&mut self, delta: &S::Delta) {
         if let Some(touched) = &mut self.touched {
             touched.append(&mut self.state.paths_of(delta));
         }
@@ -21,7 +21,7 @@ impl<S: Model> Replica<S> {
 
     /// Collects the paths of the entries of a delta that the state has already. It compares the delta with an empty
     /// state, as nothing in it is new to the present one.
-    pub(super) fn note_written(&mut self, delta: &S::Delta) {
+    pub(in crate::replica) fn note_written(&mut self, delta: &S::Delta) {
         if let Some(touched) = &mut self.touched {
             touched.append(&mut self.state.data_type().state_with_seed(0).paths_of(delta));
         }

@@ -6,9 +6,13 @@
 
 use std::sync::Arc;
 
+use crdt_core::clocks::Dot;
+
 use crate::model::{Model, StateOps as _};
 use crate::primitives::{FrameError, Now, PeerId};
 use crate::replica::Replica;
+use crate::replica::flow::id_conflict::last_in;
+use crate::replica::rescue::id_conflict::Shown;
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
@@ -58,43 +62,21 @@ impl<S: Model> Replica<S> {
         self.process_pending(now);
     }
 
-    /// Opens a hint link to a shared log. If this store is an older copy, the log may hold its lost edits, under the
-    /// dots that new ones have taken. So own edits that can still get new dots are held back until
-    /// [`log_read`](Self::log_read).
-    #[cfg(feature = "engine")]
-    pub(crate) fn log_up(&mut self, link: PeerId, now: Now) {
-        // `may_reissue` says whether own edits can still get new dots. If so, close the open record before the link is
-        // up, so that its edits count as unsent.
-        let waits = self.may_reissue();
-        if waits {
-            self.commit(now);
-        }
-        self.peer_up(link, crate::primitives::LinkKind::Hint, now);
-
-        // Unsent own edits are held back from a link for as long as this count is above zero.
-        self.rescue.set_tries_left(link, waits.into());
-    }
-
-    /// Notes that the log at this link was read to its end, so that own edits may go there.
-    #[cfg(feature = "engine")]
-    pub(crate) fn log_read(&mut self, link: PeerId) {
-        self.rescue.set_tries_left(link, 0);
-    }
-
-    /// Imports a parcel with these dots that came over a hint link. Its records do not go back there.
-    #[cfg(feature = "engine")]
-    pub(crate) fn import_hint(
+    /// Checks the records of a frame from a message system, and reissues the own edits that clash with them.
+    fn reissue_on_conflict_with_hint(
         &mut self,
-        from: PeerId,
-        parcel: &[u8],
-        dots: &crdt_core::clocks::DotSet,
+        records: &[Arc<Record<S>>],
+        postmark: Option<crate::primitives::Opening>,
         now: Now,
-    ) -> Result<(), crate::wire::ParcelError> {
-        if dots.is_subset(self.journal.received()) && dots.is_disjoint(&self.rescue.reissuable(&self.state)) {
-            self.import_openings(parcel, now)?;
-            return Ok(());
-        }
-        self.links.set_sent(from, dots);
-        self.import(parcel, now).map(drop)
+    ) {
+        // For each own id with edits that can still be reissued, find the greatest dot that the records name. The
+        // postmark names the run that has made their edits.
+        let named = self
+            .rescue
+            .reissuable(&self.state)
+            .runs()
+            .filter_map(|(id, ..)| Dot::new(id, last_in(records, id)))
+            .collect();
+        self.reissue_on_conflict(&Shown { records, openings: postmark.as_slice(), ..Shown::of(&named) }, now);
     }
 }

@@ -1,8 +1,8 @@
 use crdt_core::clocks::DotSet;
 use crdt_core::{Delta, Document, ReplicaId};
 
-use crate::persistence::Loaded;
-use crate::primitives::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady};
+use crate::persistence::{Loaded, MemoryStorage, Storage as _};
+use crate::primitives::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady, Voters};
 use crate::replica::{Alone, Mandate, Replica};
 
 const LINK: PeerId = PeerId(1);
@@ -105,4 +105,24 @@ fn a_client_that_is_ahead_in_the_group_does_not_stop_commits() {
         pair.run(true);
         assert_ne!(pair.commit(), group);
     }
+}
+
+#[test]
+fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {
+    let config = Config::new(ScopeId::named("old"));
+    let id = ReplicaId::from_u128;
+    let open = |loaded, config, fresh| {
+        Replica::<crdt_core::OrSet<u8>>::open(loaded, config, id(fresh), [0; 32], Now::default()).unwrap()
+    };
+    let mut store = MemoryStorage::new();
+    store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
+
+    let voters = Voters::new([1, 2, 3].map(id)).ok();
+    let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
+    replica.stand_as(id(1));
+    assert!(replica.stands());
+    replica.try_resume_former_id(true, Now::default());
+    assert_eq!(replica.id(), id(71), "it has not met the other voters");
+    replica.adopt_id(id(72), Now::default());
+    assert!(replica.stands(), "also after it has lost the id of this run");
 }

@@ -39,23 +39,16 @@ impl<S: Model> Replica<S> {
         self.group.bound();
     }
 
-    /// Makes this replica form no group on the links that come up from now on. A relay calls this: its cluster is
-    /// small, and a group's heartbeats would wake its sleeping documents.
-    #[cfg(feature = "relay")]
-    pub(crate) fn stay_out_of_groups(&mut self) {
-        self.group.exclude();
-    }
-
     /// Offers the peer on a new link to form a group, if this replica may. Browser tabs form none, and neither do
     /// replicas whose store keeps the state in its own form instead of rows, as that of a web page does.
-    pub(super) fn offer_group(&mut self, link: PeerId) {
+    pub(in crate::replica) fn offer_group(&mut self, link: PeerId) {
         if self.config.role == Role::Replica && self.journal.has_rows() && !self.group.is_excluded() {
             self.links.offer_group(link);
         }
     }
 
     /// Runs `f` on the group part, and then applies the actions that it has listed.
-    pub(super) fn with_group(&mut self, now: Now, f: impl FnOnce(&mut Group, &mut Context<'_>)) {
+    pub(in crate::replica) fn with_group(&mut self, now: Now, f: impl FnOnce(&mut Group, &mut Context<'_>)) {
         let mut cx = Context { view: &view!(self), now: now.steady, actions: Vec::new() };
         f(&mut self.group, &mut cx);
 
@@ -77,7 +70,12 @@ impl<S: Model> Replica<S> {
     }
 
     /// Hands a member's message to the group part. Fails if it names an implausible counter.
-    pub(super) fn take_group(&mut self, from: PeerId, message: GroupMessage, now: Now) -> Result<(), FrameError> {
+    pub(in crate::replica) fn take_group(
+        &mut self,
+        from: PeerId,
+        message: GroupMessage,
+        now: Now,
+    ) -> Result<(), FrameError> {
         if let Body::Report(update) | Body::Result(update) = &message.0 {
             self.view().check_jump(&update.dots)?;
         }
@@ -87,7 +85,7 @@ impl<S: Model> Replica<S> {
 
     /// Does the group's pending work at the end of an input: begins repairs that waited for their turn, and runs what
     /// is due of elections and reports.
-    pub(super) fn advance_group(&mut self, now: Now) {
+    pub(in crate::replica) fn advance_group(&mut self, now: Now) {
         if self.journal.has_failed() {
             return;
         }
@@ -106,7 +104,7 @@ impl<S: Model> Replica<S> {
 
     /// Sends a member the ids of the replicas that have begun to count here. Call this before a message shows it what
     /// is here, so that it waits for those replicas, too.
-    pub(super) fn introduce_members(&mut self, to: PeerId) {
+    pub(in crate::replica) fn introduce_members(&mut self, to: PeerId) {
         if self.group.has_link(to) {
             let introduction = self.group.take_unsent_members(&view!(self), to);
             self.introduce(to, introduction);
@@ -116,7 +114,7 @@ impl<S: Model> Replica<S> {
     /// Counts the joining replicas that another member has named. A replica that counts there also counts here, even if
     /// its own link has not been repaired yet. `rows` are those of a `Known` message, of which only the ids matter
     /// here.
-    pub(super) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
+    pub(in crate::replica) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
         for (member, _) in rows.iter().filter(|_| self.group.has_link(from)) {
             if self.roster.standing(*member) == Some(Standing::Joining) && !self.roster.counts(*member) {
                 self.roster.caught_up(*member, now.steady);
@@ -166,7 +164,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Pushes the own records of a batch on the direct links, which carry no records of other writers.
-    pub(super) fn push_directly(&mut self, records: &[Outgoing<S>]) {
+    pub(in crate::replica) fn push_directly(&mut self, records: &[Outgoing<S>]) {
         // `near()` is `None` if all links are near, so there is no direct one.
         if self.links.near().is_none() {
             return;
@@ -185,7 +183,7 @@ impl<S: Model> Replica<S> {
     /// each writer pushes to all. They would only ask for that after a copy from each of their neighbours. One that has no
     /// link to the writer hears the announcement, and asks for pushes.
     #[inline]
-    pub(super) fn spare_neighbours(&mut self, writer: ReplicaId, from: PeerId) {
+    pub(in crate::replica) fn spare_neighbours(&mut self, writer: ReplicaId, from: PeerId) {
         if !self.group.has_link(from) || self.group.is_bounded() || self.delivery.routes.get(writer).is_some() {
             return;
         }
@@ -204,7 +202,7 @@ impl<S: Model> Replica<S> {
     /// Stops pushing the records of new writers on the bridges of a bounded group. A mesh needs none of those, but has many
     /// until its tree has settled. A peer that does need one hears the announcement, and asks for pushes.
     #[inline]
-    pub(super) fn spare_bridges(&mut self, records: &[Outgoing<S>]) {
+    pub(in crate::replica) fn spare_bridges(&mut self, records: &[Outgoing<S>]) {
         if !self.group.is_bounded() {
             return;
         }
@@ -220,7 +218,7 @@ impl<S: Model> Replica<S> {
     /// Forwards a pushed record whose effect a repair has brought a moment earlier, so that it is not in the log and
     /// was not passed on. Peers that get this writer's records from here would otherwise have to buffer all later ones,
     /// until they request this one.
-    pub(super) fn forward_overtaken(&mut self, record: &Arc<Record<S>>, from: PeerId) {
+    pub(in crate::replica) fn forward_overtaken(&mut self, record: &Arc<Record<S>>, from: PeerId) {
         // A length of 0 means that the log lacks the record. A stable one is not forwarded, as all members have it.
         let is_overtaken = || self.journal.log().len_of(record.own) == 0 && !record.own.is_within(self.roster.stable());
         if self.group.has_link(from) && self.delivery.routes.get(record.own.replica) == Some(from) && is_overtaken() {
@@ -236,7 +234,7 @@ impl<S: Model> Replica<S> {
     /// If the quicker link were pruned, two replicas could each take the other as their route. Then neither gets the
     /// next record. In a busy group, each such wait holds back the records of all writers, and so causes further
     /// changes of routes.
-    pub(super) fn take_quicker_route(&mut self, own: Own, from: PeerId) -> bool {
+    pub(in crate::replica) fn take_quicker_route(&mut self, own: Own, from: PeerId) -> bool {
         let route = self.delivery.routes.get(own.replica).and_then(|route| self.links.get(route));
 
         // No other link was quicker if the record is neither applied nor waiting for its causes in the inbox.
@@ -253,7 +251,7 @@ impl<S: Model> Replica<S> {
 
     /// Breaks cycles when a peer asks for the records of some writers. If that peer is this replica's route for one of
     /// them, each would wait for the other. So the other near links are asked to push those records.
-    pub(super) fn leave_circular_routes(&mut self, from: PeerId, mut writers: Vec<ReplicaId>) {
+    pub(in crate::replica) fn leave_circular_routes(&mut self, from: PeerId, mut writers: Vec<ReplicaId>) {
         if !self.is_sparse_at(from) {
             return;
         }
@@ -275,7 +273,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Returns whether this link leads to a member of a group in which edits take several hops.
-    pub(super) fn is_sparse_at(&self, link: PeerId) -> bool {
+    pub(in crate::replica) fn is_sparse_at(&self, link: PeerId) -> bool {
         // Either this replica has links that are not near, or the tree's result shows that some other member lacks a
         // near link.
         self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())
@@ -283,7 +281,7 @@ impl<S: Model> Replica<S> {
 
     /// Pushes the records that a voter on a far link is about to be asked to confirm (`ask.need`), unless it has them
     /// or was sent them. They would otherwise take several hops, with a flush at each.
-    pub(super) fn push_ahead_of(&mut self, to: PeerId, ask: &Ask) {
+    pub(in crate::replica) fn push_ahead_of(&mut self, to: PeerId, ask: &Ask) {
         let Some(peer) = self.links.get(to).filter(|peer| peer.lane == Lane::Far && ask.voters.is_some()) else {
             return;
         };
@@ -296,7 +294,7 @@ impl<S: Model> Replica<S> {
     /// Announces what is here to a member, just before it gets the answer to its question `asked`. In a large group,
     /// ordinary announcements come late or not at all. None is needed if the answer itself is to name the newest dots
     /// (`asked.tell`).
-    pub(super) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
+    pub(in crate::replica) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
         // `near()` is `None` if all links are near, as in a small group.
         if self.links.near().is_none() || !self.group.has_link(to) || asked.tell {
             return;
@@ -317,6 +315,13 @@ impl<S: Model> Replica<S> {
         if !dots.is_empty() {
             // Name each writer's dots from its first one on where those are on disk, as that takes fewer bytes.
             self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
+        }
+    }
+
+    /// Forgets a peer that wants no link, unless it has ever counted. It is then neither waited for, nor taken for a member.
+    pub(in crate::replica) fn forget_stranger(&mut self, link: PeerId) {
+        if let Some(id) = self.links.get(link).and_then(Peer::member).filter(|id| self.roster.is_stranger(*id)) {
+            self.roster.forget(id);
         }
     }
 }

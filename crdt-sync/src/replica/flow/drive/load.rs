@@ -33,13 +33,13 @@ impl<S: Model> Replica<S> {
     /// Returns whether this side must leave the first repair on this link to the peer, which has the higher id. If both
     /// ends opened one, replicas would wait for each other's turns in a circle. With a single link there is no other
     /// turn to wait for.
-    pub(super) fn awaits_first_repair(&self, link: PeerId) -> bool {
+    pub(in crate::replica) fn awaits_first_repair(&self, link: PeerId) -> bool {
         let is_theirs = |peer: &Peer| !peer.is_repaired && !peer.has_failed_repair && peer.member() > Some(self.id());
         self.takes_turns(link) && self.links.peers().len() > 1 && self.links.get(link).is_some_and(is_theirs)
     }
 
     /// Queues a repair that this side wants to open, if another link has the turn. Returns whether it did.
-    pub(super) fn defer_repair(&mut self, link: PeerId, now: Now) -> bool {
+    pub(in crate::replica) fn defer_repair(&mut self, link: PeerId, now: Now) -> bool {
         let must_wait = self.must_wait(link, now);
         if must_wait {
             self.group.loading.wait(link);
@@ -49,7 +49,7 @@ impl<S: Model> Replica<S> {
 
     /// Buffers a `Hello` whose repair has to wait for its turn, and returns any other message. Messages of the running
     /// repair extend its turn.
-    pub(super) fn defer_hello(
+    pub(in crate::replica) fn defer_hello(
         &mut self,
         from: PeerId,
         message: Message<S>,
@@ -72,12 +72,12 @@ impl<S: Model> Replica<S> {
 
     /// Returns the link from which this replica is loading. Edits that are missing meanwhile are on their way from
     /// there.
-    pub(super) fn loads_from(&self, now: Now) -> Option<PeerId> {
+    pub(in crate::replica) fn loads_from(&self, now: Now) -> Option<PeerId> {
         self.group.loading.source(now.steady).filter(|source| self.delivery.repairs.is_open(*source))
     }
 
     /// Begins the queued repairs whose turn has come: handles the peer's buffered `Hello`, or opens one from this side.
-    pub(super) fn load_in_turn(&mut self, now: Now) {
+    pub(in crate::replica) fn load_in_turn(&mut self, now: Now) {
         if self.group.loading.is_over() {
             return;
         }
@@ -97,7 +97,7 @@ impl<S: Model> Replica<S> {
 
     /// Notes that a repair has succeeded, which may end the loading. After the first one on a link the peer counts as a
     /// member, so the group reviews its tree and neighbours.
-    pub(super) fn note_repaired_in_group(&mut self, is_first: bool, now: Now) {
+    pub(in crate::replica) fn note_repaired_in_group(&mut self, is_first: bool, now: Now) {
         if !self.group.loading.is_over() {
             self.review_loading();
         }
@@ -108,7 +108,7 @@ impl<S: Model> Replica<S> {
 
     /// Updates whether the replica is loading. It is until it has caught up with its peers after being opened, and
     /// again whenever no open link has had a successful repair.
-    pub(super) fn review_loading(&mut self) {
+    pub(in crate::replica) fn review_loading(&mut self) {
         let has_source = self.links.peers().values().any(|peer| peer.is_repaired && peer.is_open());
         self.group.loading.set_over(has_source && self.calls.has_caught_up());
     }

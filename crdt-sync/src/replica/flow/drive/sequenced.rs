@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use crdt_core::clocks::DotSet;
 
-use super::receive::News;
 use crate::model::Model;
 use crate::primitives::{Now, SequencerError};
 use crate::replica::Replica;
+use crate::replica::flow::receive::News;
 use crate::wire::{Entry, ParcelError, Payload, Record};
 
 /// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.

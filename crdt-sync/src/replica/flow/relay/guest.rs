@@ -15,11 +15,11 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::internal::COUNTER_MAX;
 use crdt_core::{Causal, Document, ReplicaId, Writer};
 
-use super::edit::own_run_of;
-use super::receive::News;
 use crate::model::{Effect, Erased, ErasedDelta, Holds, with_editor};
 use crate::primitives::{EditError, Now, OverQuota, Own, Ticket};
 use crate::replica::Replica;
+use crate::replica::flow::edit::own_run_of;
+use crate::replica::flow::receive::News;
 use crate::wire::{Payload, Record};
 
 /// The dots and the delta of a guest's edit that is not merged yet.
