@@ -7,5 +7,5 @@ pub mod sim;
 
 #[cfg(feature = "relay")]
 pub use crate::relay::config::{LogFormat, LogLevel, RelayLog};
-pub use crate::replica::Tentative;
+pub use crate::replica::{Tentative, Unsent};
 pub use crate::wire::{Payload, Record, has_check, with_check};

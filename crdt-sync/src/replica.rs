@@ -64,7 +64,7 @@ use self::voting::Voting;
 use crate::model::Model;
 use crate::persistence::{Fetch, Persist};
 use crate::primitives::schedule::Draw;
-use crate::primitives::{Config, Event, PeerId};
+use crate::primitives::{Config, Event};
 use crate::wire::Stats;
 
 /// One replica of a scope: a state machine without I/O, for those who build their own driver. A `drive::Node` runs one for you.
@@ -87,6 +87,8 @@ use crate::wire::Stats;
 ///
 /// **Cost.** An edit is written to disk once and sent about once to each peer. When two replicas meet, they exchange
 /// data in proportion to what differs. A silent peer costs nothing.
+//
+// Hidden methods serve the npm package and this project's tests. Like the names in `internal`, they may change.
 pub struct Replica<S: Model> {
     config: Config,
     state: Box<S::State>,
@@ -128,6 +130,7 @@ impl<S: Model> Replica<S> {
 
     /// The dots of all edits made with this store, also under its earlier ids. Ids before the last three are left out once
     /// all active replicas have their edits.
+    #[doc(hidden)]
     #[must_use]
     pub fn written(&self) -> DotSet {
         self.view().written()
@@ -135,6 +138,7 @@ impl<S: Model> Replica<S> {
 
     /// The newest dots in causal order, as of the last batch: every other edit up to then is a cause of one of them.
     /// [`newest`](Self::newest) also covers the edits that still wait for their batch.
+    #[doc(hidden)]
     #[must_use]
     pub fn frontier(&self) -> &DotSet {
         self.journal.frontier()
@@ -148,6 +152,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// The dots of all edits that are durable here.
+    #[doc(hidden)]
     #[must_use]
     pub fn durably_received(&self) -> &DotSet {
         self.journal.durably_received()
@@ -155,12 +160,14 @@ impl<S: Model> Replica<S> {
 
     /// The active replicas, each with the edits that it is known to have on disk. [`stable`](Self::stable) waits for
     /// them.
+    #[doc(hidden)]
     pub fn active(&self) -> impl Iterator<Item = (ReplicaId, &DotSet)> {
         self.roster.active().map(|(replica, known)| (replica, known.whole()))
     }
 
     /// The [`active`](Self::active) replicas, each with those of these edits that it is known to have on disk. Unlike that, it
     /// takes neither time nor memory for other writers.
+    #[doc(hidden)]
     pub fn active_among(&self, dots: &DotSet) -> impl Iterator<Item = (ReplicaId, DotSet)> {
         self.roster.active().map(|(replica, known)| (replica, known.among(dots)))
     }
@@ -180,18 +187,21 @@ impl<S: Model> Replica<S> {
     }
 
     /// Whether [`stable`](Self::stable) waits for this replica; `None` if the replica is unknown here.
+    #[doc(hidden)]
     #[must_use]
     pub fn standing(&self, replica: ReplicaId) -> Option<Standing> {
         self.roster.standing(replica)
     }
 
     /// The retired replicas, each with the counter of its last dot. They make no more edits.
+    #[doc(hidden)]
     pub fn retired(&self) -> impl Iterator<Item = (ReplicaId, u64)> {
         self.roster.retired().iter().map(|(replica, last)| (*replica, *last))
     }
 
     /// The configuration of this replica. Its `voters` are the [present ones](Self::electorate), so do not open a new store
     /// with it after a change: that needs the founding ones.
+    #[doc(hidden)]
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
@@ -230,12 +240,6 @@ impl<S: Model> Replica<S> {
             held_bytes: self.links.held_bytes(),
             ..self.stats.clone()
         }
-    }
-
-    /// The number of records that the peer on this link has sent and that were new here.
-    #[must_use]
-    pub fn records_from(&self, peer: PeerId) -> u64 {
-        self.links.get(peer).map_or(0, |peer| peer.records_fresh)
     }
 
     /// The next batch to write to the store. Write batches in order; you may write several in one flush. Then call

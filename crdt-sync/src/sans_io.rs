@@ -46,6 +46,25 @@
 //! assert_eq!(replicas[0].state().encode(), replicas[1].state().encode());
 //! ```
 //!
+//! # Which method does what
+//!
+//! | job | methods of [`Replica`] |
+//! |---|---|
+//! | begin and end | `open`, `close` |
+//! | read and edit | `state`, `edit`, `try_edit`, `stamp`, `flush`, `poll_event`, `watch_conflicts` |
+//! | the disk | `poll_persist`, `durable`, `persist_failed`, `poll_fetch`, `fetched` |
+//! | the clock | `poll_timeout`, `handle_timeout` |
+//! | the network | `peer_up`, `peer_down`, `handle_message`, `poll_transmit`, `set_backlog`, `limit_frames`, `gossip` |
+//! | the shape of the network | `set_home`, `expect_homes`, `bound_links` |
+//! | limit what peers may do | `set_certificate`, `limit_to_reading`, `limit_to_writing`, `reserve_id`, `set_quota` |
+//! | consistency | `ask`, `achieved`, `wait_for`, `acknowledge`, `newest`, `cancel`, `gather_rights` |
+//! | sessions | `token`, `check_token`, `shown_with` |
+//! | commits | `propose`, `follow`, `electorate`, `propose_voters` |
+//! | ids | `id`, `adopt_id`, `take_former_id`, `offer_ids`, `retire` |
+//! | sync without a link | `export_request`, `export`, `export_all`, `import` |
+//! | the change feed | `feed`, `feed_acknowledge` |
+//! | monitor | `received`, `stable`, `health`, `stats` |
+//!
 //! # The path of an edit
 //!
 //! ```text
@@ -61,5 +80,5 @@ pub use crate::persistence::{Fetch, Persist};
 pub use crate::primitives::{
     Call, EditError, FrameError, LinkKind, Now, OpenError, Outcome, Own, PeerId, Steady, Ticket, Wall,
 };
-pub use crate::replica::{Replica, Session, SessionError, Transmit, Unsent};
+pub use crate::replica::{Replica, Session, SessionError, Transmit};
 pub use crate::wire::{DeltaCodec, ParcelError};

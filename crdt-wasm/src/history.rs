@@ -103,8 +103,9 @@ impl Doc {
 
         self.before = Some(self.own_last());
         let history = self.histories.get_mut(history).ok_or(Code::Disposed)?;
-        let (noted, changes, _) =
-            self.replica.edit_changes(self.now, |root| if redo { history.redo(root) } else { history.undo(root) })?;
+        let Ok((noted, changes, _)) = self.replica.try_edit_changes(self.now, |root| {
+            Ok::<_, !>(if redo { history.redo(root) } else { history.undo(root) })
+        })?;
 
         // The history changes only with `keep`, now that the edit has succeeded. It returns whether there was a step.
         out.u8(noted.keep().into());

@@ -31,8 +31,8 @@ use core::ops::Range;
 
 use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 use crdt_sync::crdt_core::{Causal, Delta, Document, Merge, ReplicaId};
-use crdt_sync::internal::{Payload, Record, with_check};
-use crdt_sync::sans_io::{Persist, Replica, Unsent};
+use crdt_sync::internal::{Payload, Record, Unsent, with_check};
+use crdt_sync::sans_io::{Persist, Replica};
 use crdt_sync::store::{Loaded, Meta, Stage};
 use crdt_sync::{Limits, ScopeId};
 

@@ -7,7 +7,8 @@
 
 use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 use crdt_sync::crdt_core::{Delta, Document, ReplicaId};
-use crdt_sync::sans_io::{Replica, Unsent};
+use crdt_sync::internal::Unsent;
+use crdt_sync::sans_io::Replica;
 use crdt_sync::store::Batch;
 
 use crate::acks::Acks;

@@ -228,8 +228,7 @@ pub struct Timing {
     pub dormant_after: Duration,
     /// The delay before a question to other replicas is repeated, where it may have been lost. Default: 250 ms.
     pub ask_again: Duration,
-    /// The shortest interval between two edits by which this replica shortens tokens; see
-    /// [`fold`](crate::sans_io::Replica::fold). Default: 1 s.
+    /// The shortest interval between two edits by which this replica shortens tokens. Default: 1 s.
     pub fold_every_min: Duration,
     /// How long the store of a `drive::Node` may stay silent while it has something to write. After that, reads, edits
     /// and commits no longer wait for it. Default: 10 s.

@@ -107,9 +107,8 @@ pub enum EditError {
     /// wait for it. Try again after the next [`Event::Durable`](crate::Event::Durable).
     Busy,
     /// The replica may not write under its id: the identity was lost, retired or given back, or has no counters left.
-    /// Give the replica a fresh id with [`adopt_id`](crate::sans_io::Replica::adopt_id). After
-    /// [`adopt_lent`](crate::sans_io::Replica::adopt_lent), edits are also refused until all earlier edits under the borrowed id
-    /// have arrived.
+    /// Give the replica a fresh id with [`adopt_id`](crate::sans_io::Replica::adopt_id). A tab that has borrowed an id
+    /// also refuses edits until all earlier edits under that id have arrived.
     Frozen,
     /// The store failed. Open it again.
     Failed,

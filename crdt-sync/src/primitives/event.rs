@@ -116,7 +116,7 @@ pub enum Event {
     /// - the replica can't find out whether the peer has different edits or the same ones;
     /// - the store has dropped the checkpoint of that opening: it keeps 64, and spends up to 1 MiB on the older ones;
     /// - the only voter has committed on top of the edits;
-    /// - [guarded](crate::sans_io::Replica::guard_edits) edits have left, but no permanent replica had confirmed them;
+    /// - a web page's edits have left, but no permanent replica had confirmed them;
     /// - a data type of your own does not [say how its entries move](crdt_core::dot_store::DotStore::undo).
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
@@ -185,7 +185,7 @@ pub enum Event {
     /// A browser tab asked to borrow a replica id, and there is none to lend. Supply some with
     /// [`offer_ids`](crate::sans_io::Replica::offer_ids).
     IdsWanted,
-    /// A peer has lent this replica an id. Start to use it with [`adopt_lent`](crate::sans_io::Replica::adopt_lent).
+    /// A peer has lent this replica an id. Only a web page asks for one.
     Lent {
         /// The id.
         replica: ReplicaId,

@@ -56,8 +56,7 @@ impl Open {
     /// The feature bit of a voter that confirms edits, but does not vote on commits. Voters in JavaScript set it.
     pub const ABSTAINS: u64 = 32;
 
-    /// The feature bit of a client that [opens the first repair](crate::sans_io::Replica::repair_at_once) on this link, so that the other
-    /// end need not.
+    /// The feature bit of a client that opens the first repair on this link, so that the other end need not.
     pub const REPAIRS_FIRST: u64 = 64;
 
     /// The feature bit of a server that chooses neighbours among its peers, and aggregates what is stable with them.

@@ -22,7 +22,7 @@ pub struct Transfer {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct OverQuota {
-    /// The [size](crate::sans_io::Replica::data_bytes) that the data would have. If an upload was stopped early, it is larger still.
+    /// The [size](crate::sans_io::Replica::set_quota) that the data would have. If an upload was stopped early, it is larger still.
     pub bytes: u64,
     /// The quota.
     pub bytes_max: u64,

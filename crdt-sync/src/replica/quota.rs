@@ -116,11 +116,6 @@ impl Quota {
         self.encoded.bytes_max()
     }
 
-    /// Returns the exact encoded size of the data, and resets the gauge to it. This encodes the whole state.
-    pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
-        self.encoded.gauge.measure::<S>(state)
-    }
-
     /// Returns the largest encoded size that edits can leave behind: the limit, or the present size if that is larger.
     /// It bounds the uploads.
     pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {

@@ -257,7 +257,7 @@ impl Session {
     /// [durable](crate::Event::Durable) before you give the token away; otherwise a crash could lose edits that it names.
     ///
     /// If the token would name more dots than [`token_dots_max`](crate::Limits::token_dots_max), the replica
-    /// [folds](Replica::fold) them into one.
+    /// replaces them by the one dot of an empty edit.
     pub fn token<S: Model>(&mut self, replica: &mut Replica<S>, now: Now) -> (Token, Ticket) {
         self.token = replica.shorten(self.token.clone(), now);
         (self.token.clone(), replica.shown_with())

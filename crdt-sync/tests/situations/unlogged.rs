@@ -51,7 +51,11 @@ fn run(seed: u64, keeps_log: bool) -> (Seen, usize) {
             assert_eq!(replica.merge_outside(&outside.to_delta(), &DotSet::new(), now), Ok(true));
         } else {
             let (letters, before) = (replica.state().letter().len(), replica.received().len());
-            let ((), changes, _) = replica.edit_changes(now, |shop| write(shop, letters, &mut random)).unwrap();
+            let edited = replica.try_edit_changes(now, |shop| {
+                write(shop, letters, &mut random);
+                Ok::<_, !>(())
+            });
+            let Ok(((), changes, _)) = edited.unwrap();
             seen.changes.push(changes);
             // An edit in an open record does not count as durable yet.
             short += usize::from(replica.received().len() > before && replica.received() == replica.durably_received());

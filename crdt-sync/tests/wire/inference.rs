@@ -7,8 +7,8 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::{Causal, Delta, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::internal::messages::Message::Entries;
 use crdt_sync::internal::messages::{AskRights, Message, RepairId};
-use crdt_sync::internal::{Payload, Record};
-use crdt_sync::sans_io::{Own, Replica, Unsent};
+use crdt_sync::internal::{Payload, Record, Unsent};
+use crdt_sync::sans_io::{Own, Replica};
 
 #[test]
 fn the_store_of_a_record_or_message_is_inferred_from_its_delta() {

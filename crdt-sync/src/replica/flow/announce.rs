@@ -25,6 +25,7 @@ impl<S: Model> Replica<S> {
 
     /// Asks the [homes](Self::set_home) for their voters from now on, unless some are configured. Returns whether this replica
     /// has voters, or may still learn of some. Each call that needs voters does this by itself.
+    #[doc(hidden)]
     pub fn seek_voters(&mut self, now: Now) -> bool {
         if self.view().may_have_voters() && self.voting.begin_to_seek() {
             self.view().partners(|_, peer| peer.is_home).into_iter().for_each(|home| self.ask_for_voters(home));

@@ -152,7 +152,7 @@ impl<S: Model> Replica<S> {
     ///
     /// The replica first closes the open record. The call then takes one round trip, a flush at the other replicas, and
     /// about 60 bytes for each replica that is asked. Where very many replicas have written at the same time, the
-    /// receipt names one dot that covers them all; see [`fold`](Self::fold).
+    /// receipt names the dot of an empty edit, which covers them all.
     ///
     /// # Errors
     /// If it needs voters, and there are none.
@@ -336,6 +336,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Whether this replica has a vote. One whose identity is in doubt may have forgotten what it acknowledged.
+    #[doc(hidden)]
     #[must_use]
     pub fn votes(&self) -> bool {
         self.view().votes()
@@ -361,7 +362,7 @@ impl<S: Model> Replica<S> {
     /// [durable](crate::Event::Durable): a crash must not take back what the token says.
     ///
     /// If more replicas than [`token_dots_max`](crate::Limits::token_dots_max) have written at the same time, it makes an
-    /// edit that changes nothing, whose one dot covers them all; see [`fold`](Self::fold).
+    /// edit that changes nothing, whose one dot covers them all.
     ///
     /// # Errors
     /// In other modes than [`Causal`](crate::Mode::Causal), where a few dots do not say what is here.
@@ -443,6 +444,7 @@ impl<S: Model> Replica<S> {
     ///
     /// # Errors
     /// As [`edit`](Self::edit).
+    #[doc(hidden)]
     pub fn fold(&mut self, now: Now) -> Result<(Dot, Ticket), EditError> {
         self.check_editable()?;
         let own = self.take_empty_dot(now);

@@ -60,6 +60,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Begins to [watch](Self::watch_conflicts), and also [recalls](ConflictWatch::recall) the stored edits of earlier conflicts.
+    #[doc(hidden)]
     pub fn watch_conflicts_with(&mut self, shape: Shape, stored: &[Vec<u8>]) -> Vec<Conflict> {
         let mut watch = ConflictWatch::new(shape);
         let found = self.state.find_conflicts(&mut watch, stored);
@@ -77,18 +78,21 @@ impl<S: Model> Replica<S> {
     }
 
     /// Returns whether it [watches](Self::watch_conflicts) for conflicts.
+    #[doc(hidden)]
     #[must_use]
     pub fn watches_conflicts(&self) -> bool {
         self.conflicts.is_some()
     }
 
     /// Returns the edit of a conflict with the removed items that the watch [remembers](ConflictWatch::complete).
+    #[doc(hidden)]
     #[must_use]
     pub fn complete_conflict(&self, edit: &[u8]) -> Vec<u8> {
         self.conflicts.as_ref().map_or_else(|| edit.to_vec(), |all| self.state.complete_conflict(all.watch(), edit))
     }
 
     /// Returns an edit that brings back the [removed items](ConflictWatch::removed_around) around the path of a form's conflict.
+    #[doc(hidden)]
     #[must_use]
     pub fn removed_around(&self, path: &[Step]) -> Option<Vec<u8>> {
         self.state.removed_around(self.conflicts.as_ref()?.watch(), path)

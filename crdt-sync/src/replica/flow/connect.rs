@@ -85,6 +85,7 @@ impl<S: Model> Replica<S> {
 
     /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
     /// large or too many. No repair runs on such a link, so the application has to send them by other means.
+    #[doc(hidden)]
     pub fn take_left_out(&mut self, link: PeerId) -> bool {
         self.links.set_behind(link, false)
     }
@@ -97,6 +98,7 @@ impl<S: Model> Replica<S> {
 
     /// Lets periodic repairs on a stream link pause for five minutes at a time, while both ends have the same and nobody
     /// edits. The link is then silent, so both ends need another way to notice that it has died, such as pings.
+    #[doc(hidden)]
     pub fn let_rest(&mut self, peer: PeerId) {
         self.links.let_rest(peer);
     }

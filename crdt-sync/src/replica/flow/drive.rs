@@ -87,4 +87,10 @@ impl<S: Model> Replica<S> {
         let last_runs = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
         last_runs.fold(0, |sum, (.., last)| sum.saturating_add(last))
     }
+
+    /// Returns the number of records that the peer on this link has sent and that were new here.
+    #[cfg(feature = "tcp")]
+    pub(crate) fn records_from(&self, peer: crate::primitives::PeerId) -> u64 {
+        self.links.get(peer).map_or(0, |peer| peer.records_fresh)
+    }
 }

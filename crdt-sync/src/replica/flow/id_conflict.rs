@@ -417,6 +417,7 @@ impl<S: Model> Replica<S> {
     /// - store [`unsent`](Self::unsent) with each batch that has `checkpoints`, and pass it here after the next opening;
     /// - call [`show_edits`](Self::show_edits) before it hands the state to anybody;
     /// - answer [`asks_for_readers`](Self::asks_for_readers), if the store `is_shared` with other replicas.
+    #[doc(hidden)]
     pub fn guard_edits(&mut self, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.with_rescue(|rescue, cx| rescue.guard_edits(cx, unsent, is_shared));
     }
@@ -424,22 +425,26 @@ impl<S: Model> Replica<S> {
     /// Names the first stored edit of an id that no permanent replica has confirmed, with the hash of its record if that is known.
     ///
     /// Such edits may have left. If a peer has others under their dots, [`Event::Contested`](crate::Event::Contested) hands them back.
+    #[doc(hidden)]
     pub fn watch_edits(&mut self, first: Dot, hash: Option<u64>) {
         self.rescue.watch_edits(&view!(self), first, hash);
     }
 
     /// Says that a permanent replica has the [watched](Self::watch_edits) edits of an id up to this one, as another tab has heard.
+    #[doc(hidden)]
     pub fn confirm_edits(&mut self, last: Dot) {
         self.rescue.watch_mut().forget(&Own { replica: last.replica(), first: 1, last: last.counter() }.to_dot_set());
     }
 
     /// Where the [guarded](Self::guard_edits) edits begin that can still move, oldest first.
+    #[doc(hidden)]
     #[must_use]
     pub fn unsent(&self) -> Vec<Unsent<S>> {
         self.rescue.unsent()
     }
 
     /// Says that the edits so far leave by a way that the replica does not see. They keep their dots from now on.
+    #[doc(hidden)]
     pub fn show_edits(&mut self, now: Now) {
         self.commit(now);
         if !self.rescue.first_unshown(&self.view()).is_empty() {
@@ -449,12 +454,14 @@ impl<S: Model> Replica<S> {
     }
 
     /// Whether the replica waits for [`tell_readers`](Self::tell_readers). It does not sync until then.
+    #[doc(hidden)]
     #[must_use]
     pub fn asks_for_readers(&self) -> bool {
         self.rescue.guard().is_asking()
     }
 
     /// Says whether another replica has read the [`unsent`](Self::unsent) edits from the shared store.
+    #[doc(hidden)]
     pub fn tell_readers(&mut self, were_read: bool, now: Now) {
         self.commit(now);
         if let Some(Question { clash }) = self.rescue.guard_mut().take_question() {

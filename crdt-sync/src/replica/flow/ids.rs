@@ -241,6 +241,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Asks the server on this link to lend an id. The answer is [`Event::Lent`] or [`Event::NotLent`].
+    #[doc(hidden)]
     pub fn borrow_id(&mut self, home: PeerId) {
         if self.links.get(home).is_some_and(Peer::is_open) {
             self.links.set_borrowing(home, true);
@@ -265,6 +266,7 @@ impl<S: Model> Replica<S> {
 
     /// Continues under an id from [`Event::Lent`]. Until all earlier edits under this id have arrived, new edits are refused
     /// with [`Frozen`](crate::sans_io::EditError::Frozen).
+    #[doc(hidden)]
     pub fn adopt_lent(&mut self, replica: ReplicaId, next: u64, now: Now) {
         self.commit(now);
         self.identity.note_borrowed(replica);
@@ -290,6 +292,7 @@ impl<S: Model> Replica<S> {
     /// Call this before you close a tab. [`open`](Self::open) gives it a fresh id, so it can't return the lent one later.
     /// That id then counts against `lent_ids_max` until the server retires it, after
     /// [`dormant_after`](crate::Timing::dormant_after).
+    #[doc(hidden)]
     pub fn give_back(&mut self, home: PeerId, now: Now) {
         let replica = self.id();
         let last = self.identity.writer().last();

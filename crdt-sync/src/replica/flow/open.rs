@@ -77,6 +77,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
+    #[doc(hidden)]
     pub fn open_state(
         state: Causal<S>,
         loaded: Loaded,

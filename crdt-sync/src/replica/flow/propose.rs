@@ -455,12 +455,12 @@ impl<S: Model> Replica<S> {
 //
 // Hidden, because no type keeps a caller from using the replica while its state is away. A guard that borrows the replica
 // could not be kept between two calls from JavaScript, and a copy of the state would cost its size for each commit.
-#[doc(hidden)]
 impl<S: DotStore> Replica<S> {
     /// Lends the state to the draft of a commit. Give the replica no input until the draft is back.
     ///
     /// # Errors
     /// As [`propose`](Self::propose).
+    #[doc(hidden)]
     pub fn draft(&mut self, now: Now) -> Result<Draft<S>, EditError> {
         let writer = self.writer_for_open_slot(now)?;
         Ok(Draft::new(core::mem::replace(&mut *self.state, Causal::new()), writer))
@@ -470,6 +470,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// # Errors
     /// If a step of the draft was refused. The state is back all the same.
+    #[doc(hidden)]
     pub fn end_draft(&mut self, draft: Draft<S>) -> Result<Delta<S>, EditError> {
         let delta;
         (*self.state, delta) = draft.end();
@@ -480,6 +481,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// # Errors
     /// As [`propose`](Self::propose).
+    #[doc(hidden)]
     pub fn propose_draft(&mut self, draft: Draft<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
         let delta = self.end_draft(draft)?;
         if !DeltaOps::<S>::fits(&delta, self.entry_bytes_max()) {

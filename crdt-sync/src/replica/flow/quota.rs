@@ -26,22 +26,18 @@ use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMe
 const STAGE_PER_CEILING: u64 = 3;
 
 impl<S: Model> Replica<S> {
-    /// Limits the [size](Self::data_bytes) to which [writers](Self::limit_to_writing) may bring the data.
+    /// Limits the size to which [writers](Self::limit_to_writing) may bring the data.
     ///
     /// Edits beyond it are neither merged nor acknowledged. Their writer keeps them, reports [`Event::OverQuota`], and goes on
     /// reading. All its waiting edits pass together as soon as they fit, or remove as much as they add. Own edits, parcels and
-    /// servers are never refused. The size is estimated, within about 2 %.
+    /// servers are never refused.
+    ///
+    /// The size is that of the encoded data, and 8 bytes more for each entry. It is estimated, within about 2 %.
     pub fn set_quota(&mut self, bytes_max: u64) {
         self.quota.set(bytes_max);
     }
 
-    /// The size of the data as a quota counts it: its encoded bytes, and 8 more for each entry. This encodes the whole state.
-    pub fn data_bytes(&mut self) -> u64 {
-        self.quota.measure::<S>(&self.state)
-    }
-
-    /// Checks that the data would stay within the quota if this delta were merged. This is the body of
-    /// [`check_quota`](Self::check_quota) for any model.
+    /// Checks that the data would stay within the quota if this delta were merged.
     pub(super) fn check_delta(&mut self, delta: &S::Delta) -> Result<(), OverQuota> {
         self.quota.check::<S>(&self.state, delta).map_err(|excess| excess.over)
     }

@@ -43,6 +43,7 @@ impl<S: Model> Replica<S> {
     /// A client without new edits then reports [`Event::Repaired`] after one round trip, and one with edits after two. In
     /// return, that repair may take a few kilobytes more. With [`Config::authorise`](crate::Config::authorise), this call does
     /// nothing, as a stranger would learn who has written here.
+    #[doc(hidden)]
     pub fn repair_at_once(&mut self, server: PeerId, now: Now) {
         let is_new_stream = |peer: &Peer| {
             peer.kind == LinkKind::Stream && peer.open.is_none() && !peer.closed && !peer.is_repaired_at_once
@@ -76,6 +77,7 @@ impl<S: Model> Replica<S> {
 
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
     /// link comes up, when edits are missing, and periodically.
+    #[doc(hidden)]
     pub fn repair_with(&mut self, peer: PeerId, now: Now) {
         let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads();
         if self.links.get(peer).is_some_and(partner) && self.quota.bars(peer).is_none() {

@@ -55,7 +55,6 @@ impl<S: DotStore> Tentative<S> {
 /// What the closure of an edit returned, its report, and the edit itself.
 type Tried<R, S> = (R, Report, Tentative<S>);
 
-#[doc(hidden)]
 impl<S: DotStore> Replica<S> {
     /// Like [`try_edit`](Self::try_edit), with the report that is `wanted`. An edit that `is_large` will not fit a record. It
     /// builds no delta, and peers get it by a repair.
@@ -64,6 +63,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// # Errors
     /// As [`try_edit`](Self::try_edit).
+    #[doc(hidden)]
     pub fn try_edit_tentatively<R, E>(
         &mut self,
         wanted: Option<Reporting>,
@@ -87,6 +87,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Makes the oldest tentative edit an ordinary one.
+    #[doc(hidden)]
     pub fn keep_edit(&mut self, edit: Tentative<S>, now: Now) {
         self.identity.end_tentative(edit.delta.own().len());
         self.note_removal(&edit.delta, edit.removed);
@@ -94,12 +95,14 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Takes the newest tentative edit out of the state, and gives its dots back.
+    #[doc(hidden)]
     pub fn roll_back_edit(&mut self, edit: Tentative<S>) {
         self.identity.end_tentative(edit.delta.own().len());
         self.state.roll_back(self.identity.writer_mut(), edit.delta, edit.rollback);
     }
 
     /// Returns the clock behind [`stamp`](Self::stamp). It may be set back to a copy if all edits since were rolled back.
+    #[doc(hidden)]
     pub fn clock_mut(&mut self) -> &mut HybridClock {
         self.journal.clock_mut()
     }

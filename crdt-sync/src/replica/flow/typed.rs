@@ -9,7 +9,7 @@ use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{Causal, Delta};
 
 use crate::model::with_editor;
-use crate::primitives::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
+use crate::primitives::{Call, EditError, FrameError, Now, Steady, Ticket};
 use crate::replica::Replica;
 
 /// What the closure of an edit returned, what the edit changed, and its ticket.
@@ -46,24 +46,13 @@ impl<S: DotStore> Replica<S> {
         with_editor::<S, S, _, _, _, _>(f, |editor| self.apply_edit(editor, now))
     }
 
-    /// Edits the data like [`edit`](Self::edit), and also returns what a reader sees differently. Use it where you cannot know
-    /// that, as with the undo of a [`History`](crdt_core::undo::History). It reads each place that it writes before and after.
+    /// Edits the data like [`try_edit`](Self::try_edit), and also returns what a reader sees differently. Use it where
+    /// you cannot know that, as with the undo of a [`History`](crdt_core::undo::History). It reads each place that it
+    /// writes before and after.
     ///
     /// # Errors
-    /// As [`edit`](Self::edit).
-    pub fn edit_changes<R>(
-        &mut self,
-        now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
-    ) -> Result<(R, Vec<Change>, Ticket), EditError> {
-        let Ok(edited) = self.try_edit_changes(now, |cursor| Ok::<_, !>(f(cursor)))?;
-        Ok(edited)
-    }
-
-    /// The same with a closure that can fail, as in [`try_edit`](Self::try_edit).
-    ///
-    /// # Errors
-    /// As that.
+    /// As [`try_edit`](Self::try_edit).
+    #[doc(hidden)]
     pub fn try_edit_changes<R, E>(
         &mut self,
         now: Now,
@@ -110,7 +99,7 @@ impl<S: DotStore> Replica<S> {
     /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
     /// before you run the closure again.
     ///
-    /// Without configured voters, ask for that level first, too: it waits until a home has [named some](Self::seek_voters).
+    /// Without configured voters, ask for that level first, too: it waits until a home has named some.
     ///
     /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
     /// [`BoundedCounter`](crdt_core::types::counter::BoundedCounter), whose rights belong to replicas.
@@ -142,6 +131,7 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// If a dot's counter is implausibly high; see `counter_jump_max`. Nothing has
     /// changed.
+    #[doc(hidden)]
     pub fn merge_outside(&mut self, delta: &Delta<S>, seen: &DotSet, now: Now) -> Result<bool, FrameError> {
         self.merge_outside_with_frontier(Cow::Borrowed(delta), seen, &DotSet::new(), now)
     }
@@ -154,6 +144,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// # Errors
     /// As [`merge_outside`](Self::merge_outside).
+    #[doc(hidden)]
     pub fn merge_outside_with_frontier(
         &mut self,
         delta: Cow<'_, Delta<S>>,
@@ -162,13 +153,5 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<bool, FrameError> {
         self.merge_foreign(delta, seen, frontier, now)
-    }
-
-    /// Checks a delta that is not merged yet against the [quota](Self::set_quota).
-    ///
-    /// # Errors
-    /// If it would make the data grow, and end above the quota.
-    pub fn check_quota(&mut self, delta: &Delta<S>) -> Result<(), OverQuota> {
-        self.check_delta(delta)
     }
 }

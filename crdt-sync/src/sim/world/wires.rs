@@ -102,7 +102,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(refused)
     }
 
-    /// On streams that come up from now on, the replica with the higher number [repairs at once](crate::sans_io::Replica::repair_at_once).
+    /// On streams that come up from now on, the replica with the higher number repairs at once.
     pub fn let_clients_repair_at_once(&mut self) {
         self.has_eager_clients = true;
         self.oracle.is_one_group = false;
