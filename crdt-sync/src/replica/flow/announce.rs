@@ -28,7 +28,9 @@ impl<S: Model> Replica<S> {
     #[doc(hidden)]
     pub fn seek_voters(&mut self, now: Now) -> bool {
         if self.view().may_have_voters() && self.voting.begin_to_seek() {
-            self.view().partners(|_, peer| peer.is_home).into_iter().for_each(|home| self.ask_for_voters(home));
+            for home in self.view().partners(|_, peer| peer.is_home) {
+                self.ask_for_voters(home);
+            }
         }
         self.update_voters(now);
         self.view().may_have_voters()
@@ -101,7 +103,9 @@ impl<S: Model> Replica<S> {
             if group != self.voting.group() {
                 self.order.forget_slots();
             }
-            self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(announced.clone())));
+            for link in self.voting.followers() {
+                self.send(link, Message::Voters(announced.clone()));
+            }
 
             // Waiting calls repeat their questions to the new voters.
             self.ask_present_voters(now);

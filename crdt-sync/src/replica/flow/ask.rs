@@ -44,7 +44,9 @@ impl<S: Model> Replica<S> {
         let need = self.with_reissued(need);
         let lacking = (!need.is_subset(self.journal.received())).then(|| need.clone());
         let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts_for_quorum, by, now));
-        if let Some(lacking) = lacking.filter(|_| self.calls.is_waiting(call)) {
+        if let Some(lacking) = lacking
+            && self.calls.is_waiting(call)
+        {
             // No peer may have announced these dots yet, so note them as missing, which gets them requested.
             self.delivery.gaps.hear(&lacking);
             self.notice_gaps(now);
@@ -129,11 +131,12 @@ impl<S: Model> Replica<S> {
             level.guarantees();
         if let Some(token) = token {
             // An edit may follow the read.
-            let parts = [
-                (read_your_writes || monotonic_writes, token.writes()),
-                (monotonic_reads || writes_follow_reads, token.reads()),
-            ];
-            parts.into_iter().filter(|(wanted, _)| *wanted).for_each(|(_, dots)| _ = need.union_with(dots));
+            if read_your_writes || monotonic_writes {
+                need.union_with(token.writes());
+            }
+            if monotonic_reads || writes_follow_reads {
+                need.union_with(token.reads());
+            }
         }
 
         let knows = if level.is_linearizable() {
@@ -141,7 +144,9 @@ impl<S: Model> Replica<S> {
         } else {
             self.order.knows_edits(&self.view())
         };
-        need.extend(self.order.open_slot(&self.view()).filter(|_| knows && level.is_linearizable()));
+        if knows && level.is_linearizable() {
+            need.extend(self.order.open_slot(&self.view()));
+        }
         let token = token.map(|token| self.current_token(token.clone()));
         Ok(self.begin_read(need, (*level, token), knows, by, now))
     }
@@ -246,7 +251,9 @@ impl<S: Model> Replica<S> {
 
         // A linearizable read also waits for a commit that is not decided here yet. Nobody can send that one, so it is
         // added only to this copy, and is not requested below.
-        asked.need.extend(self.order.open_slot(&self.view()).filter(|_| ask.slot));
+        if ask.slot {
+            asked.need.extend(self.order.open_slot(&self.view()));
+        }
         if Calls::has_on_disk(&self.view(), &asked.need) {
             self.answer_peer(from, &asked, now);
             return Ok(());

@@ -74,7 +74,9 @@ impl<S: Model> Replica<S> {
     /// Makes the present watch [report all fields](ConflictWatch::report_all_fields).
     #[doc(hidden)]
     pub fn report_all_fields(&mut self) {
-        self.conflicts.iter_mut().for_each(|conflicts| conflicts.watch_mut().report_all_fields());
+        if let Some(conflicts) = &mut self.conflicts {
+            conflicts.watch_mut().report_all_fields();
+        }
     }
 
     /// Returns whether it [watches](Self::watch_conflicts) for conflicts.
@@ -88,7 +90,10 @@ impl<S: Model> Replica<S> {
     #[doc(hidden)]
     #[must_use]
     pub fn complete_conflict(&self, edit: &[u8]) -> Vec<u8> {
-        self.conflicts.as_ref().map_or_else(|| edit.to_vec(), |all| self.state.complete_conflict(all.watch(), edit))
+        match &self.conflicts {
+            Some(conflicts) => self.state.complete_conflict(conflicts.watch(), edit),
+            None => edit.to_vec(),
+        }
     }
 
     /// Returns an edit that brings back the [removed items](ConflictWatch::removed_around) around the path of a form's conflict.
@@ -133,14 +138,19 @@ impl<S: Model> Replica<S> {
         let found = self.state.conflicts_after(conflicts.watch_mut(), &*before, sender.as_ref());
 
         // Delayed reports that are due go first, so that all stay in order.
-        let mut reports =
-            timing.filter(|_| !found.is_empty()).map_or_default(|Timing { now, .. }| conflicts.release_before(now));
+        let mut reports = match timing {
+            Some(Timing { now, .. }) if !found.is_empty() => conflicts.release_before(now),
+            _ => Vec::new(),
+        };
         for conflict in found {
             // Only a conflict about a whole value can be delayed. `hold` returns the report that is due now, if any.
-            reports.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
-                Some(Timing { is_live, now }) => conflicts.hold(conflict, is_live, now),
-                None => Some(conflict),
-            });
+            if let Some(Timing { is_live, now }) = timing
+                && self.state.is_whole_value(conflicts.watch(), &conflict)
+            {
+                reports.extend(conflicts.hold(conflict, is_live, now));
+            } else {
+                reports.push(conflict);
+            }
         }
         self.report_conflicts(reports);
     }

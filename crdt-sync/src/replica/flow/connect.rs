@@ -78,9 +78,10 @@ impl<S: Model> Replica<S> {
         }
 
         #[cfg(feature = "drive")]
-        self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
-        #[cfg(feature = "drive")]
-        self.advance_group(now);
+        {
+            self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
+            self.advance_group(now);
+        }
     }
 
     /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
@@ -150,7 +151,9 @@ impl<S: Model> Replica<S> {
     pub(super) fn introduce_again(&mut self) {
         let links = self.links.peers().iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
         let links: Vec<PeerId> = links.map(|(link, _)| *link).collect();
-        links.into_iter().for_each(|link| self.greet(link));
+        for link in links {
+            self.greet(link);
+        }
     }
 
     /// Handles a peer's introduction, be it the first, a repetition, or one under a new id.
@@ -212,7 +215,7 @@ impl<S: Model> Replica<S> {
         // believed in that.
         let is_same_run = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let replica = open.replica;
-        let former = open.former.filter(|_| !is_former_in_use && !peer.only_reads());
+        let former = if is_former_in_use || peer.only_reads() { None } else { open.former };
         let has_resumed_former = is_same_run
             && !peer.only_reads()
             && peer.open.as_ref().is_some_and(|before| before.former == Some(replica));
@@ -233,14 +236,16 @@ impl<S: Model> Replica<S> {
         }
 
         // What the roster knows of the temporary id holds for the former one, as both are the same store.
-        if let Some(temporary) = before.filter(|_| has_resumed_former) {
+        if has_resumed_former && let Some(temporary) = before {
             self.roster.rename(temporary, replica);
         }
 
         // One store must not count as two members. So forget the peer's former id, and its previous id on this link.
         // Keep the latter if it was that of another run and has edits here.
         let gone = before.filter(|before| is_same_run || self.state.seen().last(*before) == 0);
-        former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
+        for gone in former.into_iter().chain(gone) {
+            self.roster.forget(gone);
+        }
         let Some(peer) = self.links.get(from) else { return };
         if let Some(member) = peer.member() {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);

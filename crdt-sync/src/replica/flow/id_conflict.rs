@@ -171,7 +171,9 @@ impl<S: Model> Replica<S> {
     /// declined. Always returns false, which callers pass on to say that nothing is held back.
     fn reopen_declined_repairs(&mut self, now: Now) -> bool {
         self.rescue.resume_repairs(now);
-        self.view().partners(|_, _| true).into_iter().for_each(|peer| self.repair_with(peer, now));
+        for peer in self.view().partners(|_, _| true) {
+            self.repair_with(peer, now);
+        }
         false
     }
 

@@ -313,9 +313,12 @@ impl<S: Model> Replica<S> {
         let is_tab = self.links.get(to).is_some_and(|peer| {
             peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(|open| open.role == Role::Tab)
         });
-        let loan = (is_admitted && is_tab)
-            .then(|| self.identity.lend_one(&self.config, &mut self.events, self.journal.durably_received(), now));
-        let Some((replica, last)) = loan.flatten() else {
+        let loan = if is_admitted && is_tab {
+            self.identity.lend_one(&self.config, &mut self.events, self.journal.durably_received(), now)
+        } else {
+            None
+        };
+        let Some((replica, last)) = loan else {
             return self.send_refusal(to, super::connect::BORROW, RefuseReason::Busy);
         };
 

@@ -256,7 +256,9 @@ impl<S: Model> Replica<S> {
 
 /// Mixes the fresh id into a seed, for random numbers that must differ from run to run.
 fn seed_with(mut seed: [u8; 32], fresh: ReplicaId) -> [u8; 32] {
-    seed.iter_mut().zip(fresh.to_bytes()).for_each(|(byte, id)| *byte ^= id);
+    for (byte, id) in seed.iter_mut().zip(fresh.to_bytes()) {
+        *byte ^= id;
+    }
     seed
 }
 

@@ -76,7 +76,9 @@ impl<S: Model> Replica<S> {
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, asked.received()));
 
         // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
-        messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
+        for opening in &messages.openings {
+            self.judge_opening(*opening, now);
+        }
         let ids = [open.replica, open.former.unwrap_or(open.replica)];
         self.export_answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
     }
@@ -126,7 +128,9 @@ impl<S: Model> Replica<S> {
 
         self.check_identity(&received, now);
         self.take_parcel_openings(unpacked.open.replica, &unpacked.messages.openings, now);
-        retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
+        for (replica, last) in &retirements {
+            self.check_used(*replica, *last, now);
+        }
         self.take_retirements(retirements);
         self.notice_gaps(now);
         self.commit(now);
@@ -179,7 +183,9 @@ impl<S: Model> Replica<S> {
         openings: &[crate::primitives::Opening],
         now: Now,
     ) {
-        openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
+        for opening in openings {
+            self.take_opening(*opening, opening.replica == packer, now);
+        }
         self.with_rescue(Rescue::remember_openings);
     }
 
@@ -257,7 +263,7 @@ impl<S: Model> Replica<S> {
     fn in_causal_order(&self, dots: &DotSet, received: &DotSet) -> Option<Vec<Arc<Record<S>>>> {
         let found = self.journal.log().find(dots);
         let here = found.missing.is_empty() && found.on_disk.is_empty();
-        here.then(|| in_causal_order(found.records, received.clone(), self.config.mode)).flatten()
+        if here { in_causal_order(found.records, received.clone(), self.config.mode) } else { None }
     }
 
     /// Validates that these records can be applied one after the other, and bring `all` that their sender has received.

@@ -286,7 +286,10 @@ impl<S: Model> Replica<S> {
     /// Handles a message of the consensus protocol. It is ignored unless both ends are voters.
     fn take_vote(&mut self, from: PeerId, message: SlotMessage<Arc<Record<S>>>, now: Now) -> Result<(), FrameError> {
         let member = self.links.get(from).and_then(Peer::member);
-        let Some(voters) = self.config.voters.as_ref().filter(|_| self.view().decides()) else { return Ok(()) };
+        let Some(voters) = &self.config.voters else { return Ok(()) };
+        if !self.view().decides() {
+            return Ok(());
+        }
         let Some(voter) = member.filter(|id| voters.contains(*id)) else { return Ok(()) };
 
         // Requests name the sender's list of voters by its hash. `slots_to(n)` is the dots of all commits up to the
@@ -402,11 +405,10 @@ impl<S: Model> Replica<S> {
     /// # Errors
     /// See [`SealError`]. Nothing was proposed.
     pub fn propose_voters(&mut self, next: &Voters, by: Steady, now: Now) -> Result<Call, SealError> {
-        let present = self
-            .voting
-            .electorate()
-            .filter(|_| !self.voting.is_of_store(&self.config))
-            .ok_or(SealError::Refused(EditError::NoOrder))?;
+        let present = match self.voting.electorate() {
+            Some(present) if !self.voting.is_of_store(&self.config) => present,
+            _ => return Err(SealError::Refused(EditError::NoOrder)),
+        };
         if self.state.untyped().is_none() {
             return Err(SealError::NotARecord);
         }
@@ -439,7 +441,9 @@ impl<S: Model> Replica<S> {
         if let Some((ask, links)) = self.order.take_question(&view!(self), &sealed, now) {
             // Making the batch pushes the seal to the voters, ahead of the question.
             self.commit(now);
-            links.into_iter().for_each(|link| self.send(link, Message::Ask(ask.clone())));
+            for link in links {
+                self.send(link, Message::Ask(ask.clone()));
+            }
         }
 
         let slot = self.view().slot();

@@ -46,9 +46,10 @@ impl<S: Model> Replica<S> {
         }
 
         #[cfg(feature = "drive")]
-        self.push_directly(&records);
-        #[cfg(feature = "drive")]
-        self.spare_bridges(&records);
+        {
+            self.push_directly(&records);
+            self.spare_bridges(&records);
+        }
         let is_leaf = self.view().is_leaf();
         for to in self.open_near_links() {
             let pushed = self.push_new(to, &records);
@@ -147,7 +148,9 @@ impl<S: Model> Replica<S> {
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, HintIsAcked) && self.links.get(to).is_some_and(|peer| peer.kind == LinkKind::Hint) {
             let members: Vec<_> = self.roster.active().map(|(member, _)| member).collect();
-            members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
+            for member in members {
+                self.roster.believe(member, &pushed);
+            }
         }
 
         for frame in self.split_into_frames(records, self.view().frame_bytes_max(to)) {
@@ -195,7 +198,9 @@ impl<S: Model> Replica<S> {
             frame.push(record);
         }
 
-        frames.extend((!frame.is_empty()).then_some(frame));
+        if !frame.is_empty() {
+            frames.push(frame);
+        }
         frames
     }
 
@@ -265,7 +270,9 @@ impl<S: Model> Replica<S> {
         }
         let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).collect();
         writers.dedup();
-        writers.iter().for_each(|writer| self.delivery.routes.set_route(*writer, holder));
+        for writer in &writers {
+            self.delivery.routes.set_route(*writer, holder);
+        }
         self.send(holder, Message::Graft(writers));
         self.send(holder, Message::Want(dots));
     }

@@ -44,7 +44,8 @@ impl<S: Model> Replica<S> {
 
     /// Returns the quota that applies to the peer on this link. Only writers have one.
     fn quota_of(&self, link: PeerId) -> Option<u64> {
-        self.quota.bytes_max().filter(|_| self.view().rank(link) == Rank::Writer)
+        let bytes_max = self.quota.bytes_max()?;
+        if self.view().rank(link) == Rank::Writer { Some(bytes_max) } else { None }
     }
 
     /// Applies the quota to a message. Returns true if it must be dropped, in which case its repair or proposal has
@@ -89,7 +90,10 @@ impl<S: Model> Replica<S> {
                 // A proposed commit is refused only while its place in the order (its slot) is undecided. Otherwise the
                 // writer has to hear which commit has won.
                 let is_open = value.own.first > self.view().slot();
-                let Some(over) = self.check_delta(delta).err().filter(|_| is_open) else { return false };
+                let Err(over) = self.check_delta(delta) else { return false };
+                if !is_open {
+                    return false;
+                }
                 self.report_over_quota(from, over);
                 self.send(from, Message::Slot(SlotMessage::Proposed { call: *call, fate: Fate::Dropped }));
                 true
@@ -190,9 +194,10 @@ impl<S: Model> Replica<S> {
         received: &DotSet,
         now: Now,
     ) -> bool {
-        let Some(excess) = self.quota_of(from).and_then(|_| self.quota.check::<S>(&self.state, delta).err()) else {
+        if self.quota_of(from).is_none() {
             return false;
-        };
+        }
+        let Err(excess) = self.quota.check::<S>(&self.state, delta) else { return false };
 
         // Remember which dots were refused, so that a mere repetition can be recognised.
         self.note_peer_has(from, received, now);
@@ -248,9 +253,9 @@ impl<S: Model> Replica<S> {
 
     /// Stops holding a writer after a successful repair. Records that were dropped while it ran are asked for again.
     pub(super) fn end_hold(&mut self, link: PeerId, now: Now) {
-        let held = self.links.get(link).filter(|_| self.quota.holds(link));
+        let was_held = self.quota.holds(link);
         self.quota.forget(link);
-        if let Some(peer) = held {
+        if was_held && let Some(peer) = self.links.get(link) {
             // Note all that the writer is known to have, so that the part which is missing here gets requested.
             self.delivery.gaps.hear(&peer.acked);
             self.notice_gaps(now);

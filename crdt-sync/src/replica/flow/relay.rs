@@ -22,7 +22,7 @@ impl<S: Model> Replica<S> {
     /// vote alone. The relay warns its operator of that.
     pub(crate) fn abstention(&self) -> Option<Mandate> {
         let has_none = self.voting.seeks() && self.config.voters.is_none() && !self.voting.is_sequenced();
-        self.voting.alone().filter(|_| has_none).map(|alone| alone.mandate)
+        if has_none { Some(self.voting.alone()?.mandate) } else { None }
     }
 
     /// Makes this voter's word on what is newest count only once a batch is durable that began after the question. That

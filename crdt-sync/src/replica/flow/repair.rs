@@ -128,7 +128,10 @@ impl<S: Model> Replica<S> {
         self.with_repairs(Some(from), now, |repairs, view| {
             repairs.handle(from, message, frame_bytes, view, &mut actions)
         });
-        let complete = before.filter(|_| completes).map(|transfer| Transfer { done: transfer.total, ..transfer });
+        let complete = match before {
+            Some(transfer) if completes => Some(Transfer { done: transfer.total, ..transfer }),
+            _ => None,
+        };
         let progress = self.delivery.repairs.transfer(from).or(complete).filter(|after| before != Some(*after));
         if let Some(progress) = progress {
             self.events.push_back(Event::Progress(progress));
@@ -469,9 +472,10 @@ impl<S: Model> Replica<S> {
 
         self.stats.repaired(tier);
         #[cfg(feature = "drive")]
-        self.calls.review_catch_up(&view!(self), now);
-        #[cfg(feature = "drive")]
-        self.note_repaired_in_group(is_first, now);
+        {
+            self.calls.review_catch_up(&view!(self), now);
+            self.note_repaired_in_group(is_first, now);
+        }
 
         // If the quota had refused this peer's edits, they have passed now.
         self.end_hold(peer, now);
@@ -525,7 +529,9 @@ impl<S: Model> Replica<S> {
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, StableSkipsOne) {
             let skipped = self.roster.active().next().map(|(replica, _)| replica);
-            skipped.into_iter().for_each(|skipped| self.roster.believe(skipped, self.journal.durably_received()));
+            if let Some(skipped) = skipped {
+                self.roster.believe(skipped, self.journal.durably_received());
+            }
         }
         if self.roster.advance(self.journal.durably_received(), &self.config.limits) {
             self.calls.wake_active();

@@ -159,6 +159,9 @@ impl<S: Model> Replica<S> {
     /// Drops the data, frees the buffers, and moves all other parts into a sleeping replica. No input may come between
     /// [`prepare_sleep`](Self::prepare_sleep) and this.
     pub(crate) fn fall_asleep(self, version: Version, now: Now) -> Sleeping<S> {
+        debug_assert!(self.journal.is_stored(), "the data is dropped, so the store must have all of it");
+        debug_assert!(self.conflicts.is_none(), "a watch for conflicts would be lost");
+
         let Self {
             config,
             state,
@@ -223,7 +226,9 @@ impl<S: Model> Replica<S> {
 
     /// Handles the inputs that were deferred during the sleep, in their order.
     pub(crate) fn resume(&mut self, Deferred(inputs): Deferred<S>, now: Now) {
-        inputs.into_iter().for_each(|input| self.take_deferred(input, now));
+        for input in inputs {
+            self.take_deferred(input, now);
+        }
         self.commit_received(now);
     }
 

@@ -65,7 +65,9 @@ impl<S: Model> Replica<S> {
 
         self.commit_awaited(now);
         self.send_announcements(now);
-        self.links.take_unheard(now).into_iter().for_each(|link| self.greet(link));
+        for link in self.links.take_unheard(now) {
+            self.greet(link);
+        }
         if self.identity.end_wait(now) {
             self.try_resume_former_id(true, now);
         }

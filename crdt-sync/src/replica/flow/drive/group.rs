@@ -115,7 +115,11 @@ impl<S: Model> Replica<S> {
     /// its own link has not been repaired yet. `rows` are those of a `Known` message, of which only the ids matter
     /// here.
     pub(in crate::replica) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
-        for (member, _) in rows.iter().filter(|_| self.group.has_link(from)) {
+        if !self.group.has_link(from) {
+            return;
+        }
+
+        for (member, _) in rows {
             if self.roster.standing(*member) == Some(Standing::Joining) && !self.roster.counts(*member) {
                 self.roster.caught_up(*member, now.steady);
             }
@@ -150,7 +154,7 @@ impl<S: Model> Replica<S> {
         let Some(peer) = self.links.get(link) else { return };
 
         // A direct link still brings the peer's own edits, so that writer needs no other route.
-        let direct_writer = peer.member().filter(|_| lane != Lane::Far);
+        let direct_writer = if lane == Lane::Far { None } else { peer.member() };
         self.links.set_lane(link, lane);
         if lane != Lane::Near {
             return self.reroute_writers(link, direct_writer);

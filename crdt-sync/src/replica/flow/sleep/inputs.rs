@@ -121,8 +121,10 @@ impl<S: Model> Sleeping<S> {
         }
     }
 
-    /// Notes that a peer has these dots on disk, and advances stability. All of them must be here.
+    /// Notes that a peer has these dots on disk, and advances stability.
     fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        debug_assert!(dots.is_subset(self.journal.received()), "missing dots need the woken replica");
+
         // Other peers should hear of this progress.
         if self.links.get(from).is_some_and(|peer| !dots.is_subset(&peer.acked)) {
             self.plan_known();
@@ -246,9 +248,13 @@ impl<S: Model> Sleeping<S> {
 
     /// Returns when the next timer is due. There is none while the replica waits to be woken.
     pub(crate) fn poll_timeout(&self) -> Option<Steady> {
+        if self.needs_data {
+            return None;
+        }
+
         let known = (!self.links_to_update.is_empty()).then_some(self.known_due);
         let timers = [self.roster.deadline(self.config.timing.dormant_after), self.identity.due(&self.config), known];
-        timers.into_iter().flatten().min().filter(|_| !self.needs_data)
+        timers.into_iter().flatten().min()
     }
 
     /// Runs the timers that need no data: sends `Known`, and makes silent members dormant. A timer of the identity,
