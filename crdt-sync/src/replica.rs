@@ -209,8 +209,8 @@ impl<S: Model> Replica<S> {
 
     /// Returns the state, for code that does not know the type of the data.
     ///
-    /// A relay's replica may *sleep*: it drops its data from memory, and loads it from the store when it is needed.
-    /// This panics if the store has failed in between.
+    /// # Panics
+    /// If the store has failed while the replica slept.
     pub(crate) fn model_state(&self) -> &S::State {
         #[cfg(any(feature = "relay", feature = "sim"))]
         assert!(!self.has_lost_data(), "the store failed while the document slept, so its data can't be read");

@@ -1,12 +1,12 @@
 //! Takes each input of a replica through its parts, with one file for each kind of input. It has no state of its own.
 //!
 //! A *part* is a field of [`Replica`], such as `rescue` or `calls`, and changes only itself. Each `with_*` method here
-//! lends one part a context with what it may read. The part lists *actions* in that context, such as "send this", which
+//! lends one part a context with what it may read. The part lists actions in that context, such as "send this", which
 //! are then applied in order.
 //!
-//! To *reissue* own edits is to make them again under a fresh id, because a peer has other edits under their dots. The
-//! rescue part does that, for instance after a store was restored from an older copy. The *journal* collects what the
-//! next write to the store will hold.
+//! Two words have a second meaning here. The method `commit` hands pending changes to the store as one batch, and has
+//! nothing to do with the commits that voters order. Those are written under the id `voting.group()`, whereas
+//! `self.group` is the group of servers.
 
 /// The [`View`] of a replica. Not a method, as a later part is borrowed beside it.
 macro_rules! view {

@@ -5,7 +5,7 @@
 //! routes of each writer become a tree (Leitão, Pereira, Rodrigues 2007). One tree for all writers would not do: where
 //! several of them write at once, what one asks for cuts the routes of another, and a record that is only announced
 //! takes a tenth of a second more. In a large group, a link that is first with a later record takes over; see
-//! `flow/group.rs`.
+//! `flow/drive/group.rs`.
 
 use crdt_core::ReplicaId;
 

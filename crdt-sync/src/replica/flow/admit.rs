@@ -2,17 +2,13 @@
 //! table.
 //!
 //! Honest clients forward the edits of others, commits too. So a client may name whatever is here. But it is no source
-//! for the *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not
-//! here is withheld. If the dot exists, a server brings it, and a repair with the client makes up for the message.
+//! for the reserved ids: those of the voters and of the commits. A dot of these that no server has brought is
+//! *unvouched*, and a message that names one is withheld. If the dot exists, a server brings it, and a repair with the
+//! client makes up for the message.
 //!
-//! The server takes nothing that a reader says about the data, and tells it so at once. A reader with edits of its own differs
-//! from the server for as long as it has them. Both know that, so neither opens repairs for the sake of those edits.
-//!
-//! A reserved dot that a client names and no server has brought is *unvouched*. The *electorate* is the list of voters,
-//! which is stored in the data and changed by commits.
-//!
-//! A *commit* is an edit that the voters put into one order. A *repair* is an anti-entropy session. A message's `kind`
-//! is the number of its frame type, which a refusal names.
+//! The server takes nothing that a reader says about the data, and tells it so at once. A reader with edits of its own
+//! differs from the server for as long as it has them. Both know that, so neither opens repairs for the sake of those
+//! edits.
 
 use std::sync::Arc;
 

@@ -1,14 +1,10 @@
 //! Voters that no configuration names: a relay announces them, and its clients follow.
 //!
-//! Nothing of this happens before the first call that needs voters. Until then both ends behave like replicas without any.
+//! Nothing of this happens before the first call that needs voters. Until then both ends behave like replicas without
+//! any.
 //!
-//! A *home* is a relay through which a client syncs. A relay's store may be the only voter (it votes *alone*), and its
-//! *mandate* says for which scopes. It marks a scope as its own by a *claim* in the data. *Followers* are the clients
-//! that have asked it for the voters.
-//!
-//! *Voters* put *commits* into one order, in numbered *slots*. Commits are written under an id of their own, the
-//! *group*. A *sequencer* is an external system that orders them instead. A replica *seeks* voters from the first call
-//! that needs some.
+//! A relay's store may be the only voter, for the scopes that its [`Mandate`](crate::replica::voting::Mandate) covers.
+//! It marks a scope as its own by a [`Claim`](crate::strong::Claim) in the data.
 
 use crate::model::{Model, StateOps as _};
 use crate::primitives::{Now, PeerId, is_group};

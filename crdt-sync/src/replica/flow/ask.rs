@@ -1,15 +1,7 @@
 //! Handles consistency levels, acknowledgements and tokens: the calls of the application, and the questions of peers.
 //!
-//! A peer's `Ask` wants a confirmation that some dots are on disk here (`need`), or the newest dots of this replica
-//! (`tell`). A *token* holds the dots that a client has read and written. To *fold* is to make an empty edit, whose one
-//! dot then stands for all that is here.
-//!
-//! A *call* is a request that is answered later, by its deadline at the latest. To *reissue* edits is to make them
-//! again under a fresh id, because a peer has other edits under their dots. The *frontier* is the set of the newest
-//! received dots: every other received edit is a cause of one of them.
-//!
-//! *Voters* are the servers that form quorums and put *commits* in order. When they change, their list is *sealed*, and
-//! a *handover* collects what they have. `DECIDES` is false in the small build for browsers, which never votes.
+//! A peer's [`Ask`] wants a confirmation that some dots are on disk here (`need`), or the newest dots of this replica
+//! (`tell`). Where those are too many for a message or a token, a [fold](Replica::fold) covers them with one dot.
 
 use crdt_core::clocks::{Dot, DotSet};
 

@@ -1,11 +1,8 @@
 //! Finds the conflicts that merges cause, and reports them to an application that watches for them.
 //!
-//! A *conflict* is a write that lost against a concurrent one. It is found by comparing the affected places before and
-//! after a merge. Reports about a value that writers keep overruling are delayed, so that only the last one is made
-//! (`replica/conflicts.rs`). Conflicts of replica ids are another matter: see `id_conflict.rs`.
-//!
-//! A *record* holds consecutive edits of one writer, and is pushed to peers. A *repair* is an anti-entropy session. The
-//! *frontier* of a state is the set of its newest dots.
+//! A [`Conflict`] is found by comparing the affected places before and after a merge. Reports about a value that
+//! writers keep overruling are delayed, so that only the last one is made (`replica/conflicts.rs`). Conflicts of
+//! replica ids are another matter: see `id_conflict.rs`.
 
 use core::any::Any;
 

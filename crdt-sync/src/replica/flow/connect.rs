@@ -1,16 +1,7 @@
 //! Handles the life of a link: it comes up, the peer introduces itself, it may send bad frames, and it goes down.
 //!
-//! Each end first sends an *introduction* (`Open`) with its id and its *instance*, a random number for this run. After
-//! a restart of its machine, a replica writes under a temporary id and also names its *former* one. It introduces
-//! itself again whenever its id changes.
-//!
-//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
-//! shared message system: it has many senders, and no repair runs on it.
-//!
-//! The *roster* lists the other replicas and what they have. One that was silent for long is *dormant*, and edits no
-//! longer wait for it to become stable. A *retired* id makes no more edits. An *opening* is one run of a replica on its
-//! store. Peers remember it, and the `rescue` part tells a writer of its earlier ones, so that it notices if its store
-//! was restored from an older copy.
+//! Each end first introduces itself by an [`Open`]. After a restart of its machine, a replica writes under a temporary
+//! id and also names its former one. It introduces itself again whenever its id changes.
 
 use crdt_core::clocks::DotSet;
 

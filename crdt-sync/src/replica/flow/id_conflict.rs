@@ -1,15 +1,12 @@
 //! Checks incoming data for a conflict of ids, and reissues the own edits that are affected. `rescue/` has the rules.
 //!
-//! If a store was restored from an older copy, its next edits take dots that peers already have for other edits (a
-//! *clash*). So until own edits have been *shown* to anybody, a message that names their dots is held back. The replica
-//! asks that peer for a *proof*: its record of the first such dot. If the peer has none, the replica *peeks* at its
-//! entries without merging them, or decides by weaker *signs*.
+//! If a store was restored from an older copy, its next edits take dots that peers already have for other edits. So
+//! until own edits have been shown to anybody, a message that names their dots is held back. The replica asks that peer
+//! for a *proof* of the clash: its record of the first such dot. If the peer has none, the replica peeks at its entries
+//! without merging them, or decides by weaker signs.
 //!
-//! To *reissue* edits is to roll them back to a *checkpoint*, and make them again under a fresh id.
-//!
-//! A *repair* is an anti-entropy session, which opens with a `Hello` and *summaries* of the dots that each side has. A
-//! *hint* is a frame from a shared message system, and a *parcel* is a repair's data as one byte string. Browser tabs
-//! may share a store, so there the *guard* first asks the driver whether another tab has read the edits.
+//! After a clash, the edits are rolled back to a checkpoint, and made again under a fresh id. Browser tabs may share a
+//! store, so there the replica first asks the driver whether another tab has read the edits.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -116,8 +113,8 @@ impl<S: Model> Replica<S> {
             return is_repair || !named.is_empty();
         }
 
-        // Collect the evidence in the message: records, or a report of how far an earlier run of a replica (an
-        // *opening*) has got. Such a report matters only if it names an own dot.
+        // Collect the evidence in the message: records, or a report of how far an earlier opening has got.
+        // Such a report matters only if it names an own dot.
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };
         let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
         let openings = if named.is_empty() { &[] } else { openings };

@@ -1,15 +1,11 @@
 //! Notices that this replica's id is not safe to use, and goes on under a fresh, a former or a lent one.
 //!
 //! An id is unsafe if it has dots that this store has not made: the store was restored from an older copy, or cloned.
-//! After a restart of its machine, a replica therefore writes under a temporary id. It takes its *former* id back once
-//! peers have confirmed that it lacks no edit of it. A server *lends* ids to browser tabs, so that ids do not grow with
-//! page loads.
+//! After a restart of its machine, a replica therefore writes under a temporary id. It takes its former id back once
+//! peers have confirmed that it lacks no edit of it. A peer that has completed a repair has brought all that it had,
+//! and so is a witness for that.
 //!
-//! An *opening* is one run of a replica on its store, named by a random nonce. A *postmark* on a frame names the
-//! opening that made the sender's edits. A *retired* replica will make no more edits.
-//!
-//! A *repair* is an anti-entropy session. A peer that has completed one has brought all that it had, and so is a
-//! *witness* for the former id. A *home* is the server through which a client syncs.
+//! A server lends ids to browser tabs, so that ids do not grow with page loads.
 
 use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::{ReplicaId, Writer};
@@ -65,10 +61,11 @@ impl<S: Model> Replica<S> {
         self.doubt_former(replica, last, now);
     }
 
-    /// Gives up the id if a frame's postmark names a lost opening of this store. A message system also hands a writer
-    /// its own frames, including those of earlier runs. Call this after the frame's edits have been handled.
+    /// Gives up the id if a frame's postmark names an opening of this store whose edits it lacks. A message system also
+    /// hands a writer its own frames, including those of earlier runs. Call this after the frame's edits have been
+    /// handled.
     pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
-        // A *lost* opening is one of which this store lacks edits. The sender must be trusted to speak about this id.
+        // The sender must be trusted to speak about this id.
         // Unsent own edits get their chance to be reissued under a fresh id first.
         if let Some(own) = postmark.filter(|postmark| postmark.replica == self.id())
             && self.view().may_witness(from, own.replica)

@@ -1,11 +1,7 @@
 //! Builds a replica from the content of its store, and closes it cleanly.
 //!
-//! A store holds the entries as *rows*, unless it keeps the state in its own form. Its `Meta` holds the identity and
-//! the roster. A random *marker* is stored both in it and beside it, and shows if the store was copied. The *instance*
-//! is a random number for this run.
-//!
-//! A *batch* is one atomic write to the store. The *roster* lists the other replicas and what they have. The `rescue`
-//! part notices if the store was restored from an older copy, and then makes the unsent edits again under a fresh id.
+//! A store holds the entries as rows, unless it keeps the state in its own form. Its [`Meta`] holds the identity and
+//! the roster. A random marker is stored both in it and beside it, and shows if the store was copied.
 
 use std::collections::VecDeque;
 

@@ -1,12 +1,8 @@
 //! Exports and imports parcels, which synchronise replicas without a link, for example through files.
 //!
-//! One replica exports a *request* that says what it has. Another answers with a *parcel*: the messages that a repair
-//! would send, packed into one byte string. A parcel also names *openings*, the runs of a replica on its store, by
-//! which a writer notices that its store was restored from an older copy.
-//!
-//! A *repair* is an anti-entropy session. A *record* holds consecutive edits of one writer, and the *open record*
-//! gathers the latest own ones. A *postmark* names the opening that has made the sender's own edits. A *retired*
-//! replica will make no more edits.
+//! One replica exports a request that says what it has. Another answers with a parcel: the messages that a repair would
+//! send, packed into one byte string. A parcel also names [openings](crate::primitives::Opening), by which a writer
+//! notices that its store was restored from an older copy.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,16 +1,13 @@
 //! Handles commits: edits on whose order the voters agree. That covers proposals, the votes on them, and changes of the
 //! voters.
 //!
-//! A *slot* is a position in the total order of commits. Commits are written under a shared id, called the *group*, so
-//! the counter of a dot names a slot. A proposal is drafted on the state and rolled back. It takes effect only if it
-//! wins its slot. A store that is the only voter votes *alone*, and begins its group with a *claim* on the scope. A
-//! change of the voters takes two commits: a *seal*, and then its end. The *open* slot is the first one after the
-//! commits that are here.
+//! Commits are written under a shared id, so the counter of a dot names a slot in their total order. A proposal is
+//! drafted on the state for the *open slot*, the first one after the commits that are here, and is rolled back. It
+//! takes effect only if it wins that slot. The voters run a consensus like Paxos, unless an external sequencer decides
+//! the slots.
 //!
-//! The voters run a consensus like Paxos, unless an external *sequencer* decides the slots. A vote is *in doubt* while
-//! its store may be an older copy. A *call* names a request whose outcome comes later, as an event, by the deadline
-//! `by`. A *repair* is an anti-entropy session. The method `commit` is unrelated to commits: it hands pending changes
-//! to the store as one *batch*.
+//! A store that is the only voter begins with a [`Claim`] on the scope. A change of the voters takes two commits: a
+//! seal, and then its end.
 
 use std::sync::Arc;
 

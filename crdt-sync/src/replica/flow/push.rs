@@ -1,16 +1,7 @@
 //! Pushes new records to peers, announces the dots that are not pushed, and serves requests for records from the log.
 //!
-//! A peer is *spared* the records of a writer if it has asked for that, as another link brings them sooner. `Graft`
-//! undoes that, and `Want` requests records. `faulty!` is false outside tests, where it switches on a deliberate bug.
-//!
-//! A *record* holds consecutive edits of one writer, and names the edits that they were based on (its *causes*). The
-//! *route* of a writer is the one link on which this replica wants that writer's records pushed. A *near* link pushes
-//! or announces all edits. Only a large group of servers has other links. A *repair* is an anti-entropy session in
-//! which two replicas find and exchange what differs.
-//!
-//! The *outbox* holds the records and dots of the last batch that was handed to the store. A *direct* link carries only
-//! the edits of its two ends. A *hint link* leads to a shared message system. A *leaf* is a client whose only link
-//! leads to its server.
+//! A peer is spared the records of a writer if it has asked for that, as another link brings them sooner. `Graft`
+//! undoes that, and `Want` requests records.
 
 use core::time::Duration;
 use std::sync::Arc;

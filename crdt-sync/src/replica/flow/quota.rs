@@ -1,16 +1,10 @@
 //! Applies the quota to what writers bring, before it is merged, and so before it is acknowledged.
 //!
-//! A record that does not fit is dropped, and the writer's later records cannot pass without it. So the server repairs with
-//! that writer by state, not by log. That yields the sum of all its waiting edits, deletions included, which passes or is refused
-//! as one. The next attempt comes when the writer has deleted something, or there is room.
+//! A record that does not fit is dropped, and the writer's later records cannot pass without it. So the server repairs
+//! with that writer by state, not by log. That yields the sum of all its waiting edits, deletions included, which
+//! passes or is refused as one. The next attempt comes when the writer has deleted something, or there is room.
 //!
-//! Such a writer is *held*. A *repair* is an anti-entropy session, and the entries that a writer sends in one are its
-//! *upload*. The *stage* keeps the entries of interrupted repairs for the next attempt. `replica/quota.rs` has the
-//! accounting.
-//!
-//! A *writer* is a client that may edit, unlike a reader or a trusted server. The *ceiling* is the quota, or the
-//! present size of the data if that is larger. A repair opens with a `Hello`, and a large one runs as a *transfer*,
-//! which its sender offers first. `Have` announces dots without their records.
+//! Such a writer is *held*. `replica/quota.rs` has the accounting.
 
 use crdt_core::clocks::DotSet;
 

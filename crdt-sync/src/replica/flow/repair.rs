@@ -1,18 +1,7 @@
 //! Drives repairs: anti-entropy sessions between two replicas, which bring the edits that pushes have missed.
 //!
-//! The protocol lies in `crate::repair`. This file opens repairs, feeds them messages and applies their actions. One
-//! side opens with a `Hello`, *summaries* say which dots each has, records or entries follow, and `Done` says that the
-//! result is on disk. A repair in paced parts is a *transfer*. Merges of whole states from other sources pass through
-//! here, too.
-//!
-//! A *batch* is one atomic write to the store, and its *ticket* is its sequence number. The *frontier* is the set of
-//! the newest received dots: every other received edit is a cause of one of them. An edit is *stable* once every active
-//! replica has it on disk. A *retired* replica will make no more edits.
-//!
-//! A client may open its first repair *at once*, before the server has introduced itself. Unconfirmed own edits are *in
-//! doubt* if a peer had their dots before it was sent them: it may have other edits under them, so its record is
-//! requested and compared. The *stage* keeps the entries of interrupted transfers. `faulty!` is false outside tests,
-//! where it switches on a deliberate bug.
+//! The protocol lies in `crate::repair`. This file opens repairs, feeds them messages and applies their actions. Merges
+//! of whole states from other sources pass through here, too.
 
 use std::borrow::Cow;
 

@@ -1,10 +1,10 @@
 //! A replica that sleeps: it keeps its links and its version, and leaves its data to the store.
 //!
-//! [`Sleeping`] has no state to read. It answers what the version can answer (`sleep/inputs.rs`), and keeps every other input
-//! until the driver has loaded the store.
+//! [`Sleeping`] has no state to read. It answers what the version can answer (`sleep/inputs.rs`), and keeps every other
+//! input until the driver has loaded the store.
 //!
-//! A relay does this to save the memory of idle documents. The *version* is the set of seen dots, with the hashes that
-//! a peer sends when it opens a repair (anti-entropy). So a peer that has the same data is answered without waking.
+//! A relay does this to save the memory of idle documents. The [`Version`] has the hashes that a peer sends when it
+//! opens a repair, so a peer that has the same data is answered without waking.
 
 mod inputs;
 #[cfg(feature = "relay")]
@@ -125,7 +125,7 @@ impl<S: Model> Replica<S> {
         let has_other_voters =
             self.config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|id| *id != self.id()));
 
-        // `conflicts` is the application's watch for them, and a *frozen* replica refuses edits, as when it waits for a
+        // `conflicts` is the application's watch for them, and a frozen replica refuses edits, as when it waits for a
         // fresh id. The `rescue` part may be comparing a peer's entries with own ones, or hold own edits that were
         // never sent or can still get new dots.
         self.journal.is_stored()

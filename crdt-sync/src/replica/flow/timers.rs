@@ -1,15 +1,7 @@
 //! Runs the timers: everything that a replica does by itself after some time.
 //!
-//! That includes announcements of new dots (`Have`), requests for *gaps* (dots that are known to exist and are missing
-//! here), periodic repairs, and `Known` messages, which say what other replicas have.
-//!
-//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *near* link pushes or
-//! announces all edits. Only a large group of servers has other links. An edit is *stable* once every active replica
-//! has it on disk.
-//!
-//! A *call* is a read or another request that waits, perhaps for the dots in a client's session token. The *inbox*
-//! holds records whose causes are missing. A *dormant* replica was silent for so long that stability no longer waits
-//! for it.
+//! That includes announcements of new dots (`Have`), requests for missing ones, periodic repairs, and `Known` messages,
+//! which say what other replicas have.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;

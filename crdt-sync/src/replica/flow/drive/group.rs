@@ -1,16 +1,8 @@
 //! Connects the replica to its group of servers: applies the group's actions, and serves the links that are not near.
 //!
-//! In a large group, each link has a *lane*. A *near* link pushes or announces all edits, a *direct* one only those
-//! that its two ends make, and a *far* one none. So an edit may take several hops, and such a group is called *sparse*.
-//!
-//! The *route* of a writer is the one link on which this replica wants that writer's records pushed. `Prune` asks a
-//! peer to stop pushing them, and `Graft` to resume. A member *counts* if an edit is stable only once that member has
-//! it. One that was silent for long is *dormant*, and does not count. A *joining* one is new, and has not caught up
-//! yet.
-//!
-//! Members elect a spanning tree, send *reports* of what they have up to its root, and get the *result* back. A
-//! *repair* is an anti-entropy session. `Have` announces dots without their records, and `Ask` is a question about what
-//! a peer has on disk.
+//! In a large group, the [`Lane`] of a link says which edits it carries. So an edit may take several hops, and such a
+//! group is called *sparse*. Its members elect a spanning tree, report what they have up to its root, and get the
+//! result back.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
-//! Handles frames from a *hint link*: a message system or log that many replicas share.
+//! Handles frames from a [hint link](crate::primitives::LinkKind::Hint), which leads to a message system or log that
+//! many replicas share.
 //!
-//! Such a link only brings records. Nobody there can be asked for anything, and no repair runs on it. A frame may have
-//! a *postmark*, which names the run of the replica that made its edits. By that, a writer notices that its store was
-//! restored from an older copy.
+//! Such a link only brings records. Nobody there can be asked for anything, and no repair runs on it. Only by the
+//! postmark of a frame does a writer notice that its store was restored from an older copy.
 
 use std::sync::Arc;
 

@@ -1,10 +1,8 @@
 //! Makes the repairs of a replica that catches up with a group of servers take turns.
 //!
-//! A *repair* is an anti-entropy session, which one side opens with a `Hello`. A newcomer that ran one with each member
-//! at once would download the state many times. So while it is *loading*, only one link has the *turn*. Repairs on
-//! other links wait, also those that peers open. `group/loading.rs` holds the queue.
-//!
-//! The *members* are the servers of the group.
+//! A newcomer that ran a repair with each member at once would download the state many times. So while it is loading,
+//! only one link has the turn. Repairs on other links wait, also those that peers open. `replica/group/loading.rs`
+//! holds the queue.
 
 use crate::model::Model;
 use crate::primitives::{Now, PeerId};

@@ -1,11 +1,5 @@
 //! Answers a driver's questions about the other replicas: who they are, who lacks edits, and how far this one is behind
 //! them.
-//!
-//! A driver with a membership protocol also reports here what that finds. `calls/lag.rs` uses it to decide whether this
-//! replica has *caught up*, which means that it has had all edits of its linked peers at some time.
-//!
-//! The *roster* lists the other replicas and what they are known to have. A *receipt* says which of them have confirmed
-//! an edit. The *members* are the servers that the membership protocol has found by *gossip*.
 
 use core::time::Duration;
 

@@ -1,11 +1,7 @@
 //! Proposals whose slots a sequencer decides. The driver talks to it, and brings its entries here.
 //!
-//! A record takes effect only after the edits that it is based on. If only a dead node had those, no commit could ever follow.
-//! So an entry carries the edits that the entry before it did not depend on.
-//!
-//! A *sequencer* is an external log, such as etcd, that orders commits in place of the voters. A *slot* is a position
-//! in that order, and an *entry* holds the record that has won it. The edits that a record is based on are its
-//! *causes*, and travel as a *parcel*: a byte string with what a peer lacks.
+//! A record takes effect only after the edits that it is based on. If only a dead node had those, no commit could ever
+//! follow. So an [`Entry`] carries, as a parcel, the edits that the entry before it did not depend on.
 
 use std::sync::Arc;
 

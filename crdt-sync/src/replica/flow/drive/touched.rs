@@ -1,5 +1,5 @@
-//! Collects the paths that edits and merges write to, while the application *follows* a path: it wants to be told when
-//! the data there changes. The driver takes the paths, and wakes those followers.
+//! Collects the paths that edits and merges write to, while the application wants to be told of changes at some path.
+//! The driver takes the paths, and wakes those followers.
 
 use crdt_core::changes::Path;
 

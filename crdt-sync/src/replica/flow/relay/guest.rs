@@ -1,10 +1,8 @@
 //! Makes edits at a relay on behalf of a *guest*: somebody without a replica, such as a caller of the HTTP API.
 //!
-//! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore. They use an id
-//! that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or with the openings.
-//!
-//! A *tab* is a replica in a browser, which may borrow its id from the relay. A *spare* id has been given back, and can
-//! be lent again. The *quota* limits the size of the document.
+//! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore.
+//! They use an id that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or
+//! with the openings.
 
 use std::borrow::Cow;
 use std::sync::Arc;

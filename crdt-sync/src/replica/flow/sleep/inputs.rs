@@ -2,12 +2,8 @@
 //! its name in [`Replica`].
 //!
 //! Four messages can do without the data: `Gossip`, `Have` (the dots that the peer has), `Known` (the dots that other
-//! replicas have), and a `Hello` that opens a repair between equal states. Any other input is *deferred*, and makes the
+//! replicas have), and a `Hello` that opens a repair between equal states. Any other input is deferred, and makes the
 //! driver wake the replica.
-//!
-//! An edit is *stable* once every active replica has it on disk. The *roster* lists the other replicas, its *members*,
-//! and what they have. A *retired* one makes no more edits, and its retirement is *complete* once all its edits are
-//! stable.
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
