@@ -13,11 +13,12 @@ pub(crate) mod rows;
 pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use memory::MemoryStorage;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::internal::small::{BTreeMap, xxh3_64};
+use crdt_core::internal::small::xxh3_64;
 
 use crate::persistence::rows::dots_of;
 use crate::primitives::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};

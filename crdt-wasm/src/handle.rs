@@ -3,11 +3,12 @@
 //! A handle has a parent, a name in that parent, and a kind. An *open* handle lasts as long as the document. A
 //! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it.
 
+use std::collections::BTreeMap;
+
 use crdt_sync::crdt_core::Value;
 use crdt_sync::crdt_core::changes::{Path, Step};
 use crdt_sync::crdt_core::clocks::Dot;
 use crdt_sync::crdt_core::codec::{Canonical, Kind};
-use crdt_sync::crdt_core::internal::small::BTreeMap;
 use crdt_sync::crdt_core::plain::{Shape, Type};
 
 use crate::code::Code;

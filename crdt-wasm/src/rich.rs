@@ -4,9 +4,11 @@
 
 use core::ops::Range;
 
+use std::collections::BTreeMap;
+
 use crdt_sync::crdt_core::codec::{Canonical as _, Kind};
 use crdt_sync::crdt_core::internal::StyleRewrite as Rewrite;
-use crdt_sync::crdt_core::internal::small::{BTreeMap, hash_of};
+use crdt_sync::crdt_core::internal::small::hash_of;
 use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId};
 use crdt_sync::crdt_core::types::{Anchor, Side};
 use crdt_sync::crdt_core::{Edit, Node, RichText};

@@ -3,10 +3,11 @@
 //! `crdt_small` marks the WebAssembly build for web pages, which prefers small code.
 
 use alloc::boxed::Box;
+use hashbrown::HashTable;
 
 use crate::ReplicaId;
+use crate::collections::small::SmallVec;
 use crate::collections::small::vec::OneOrMore;
-use crate::collections::small::{HashTable, SmallVec};
 use crate::collections::sort::Sort as _;
 
 /// Up to this many rows a scan beats a hash table. WebAssembly has no wide multiplication, so the hash costs more there.

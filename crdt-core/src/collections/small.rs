@@ -1,29 +1,15 @@
-//! Collections that are fast, or take little code. Only for the crates of this workspace.
+//! Collections that take little code in a page, which has to load each of them once for each type of item.
 //!
-//! The usual ones are compiled anew for each type of item, and a page has to load them all. With `--cfg crdt_small`,
-//! as `cargo xtask wasm` has it, plainer ones stand in under the same names. They have just the methods that are used.
-//! Sets of dots use the one in `vec.rs` in all builds.
+//! With `--cfg crdt_small`, as `cargo xtask wasm` has it, the vector in `vec.rs` stands in for `SmallVec`. Sets of dots
+//! use it in all builds.
 
-#[cfg(any(crdt_small, test))]
-pub mod map;
-#[cfg(any(crdt_small, test))]
-pub mod set;
-#[cfg(any(crdt_small, test))]
-mod table;
 #[cfg(test)]
 mod tests;
 pub mod vec;
 
 cfg_select! {
-    crdt_small => {
-        pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
-        pub(crate) use table::{Entry as TableEntry, Table as HashTable};
-    }
-    _ => {
-        pub use alloc::collections::{BTreeMap, BTreeSet};
-        pub(crate) use hashbrown::{HashTable, hash_table::Entry as TableEntry};
-        pub use smallvec::SmallVec;
-    }
+    crdt_small => { pub use vec::OneOrMore as SmallVec; }
+    _ => { pub use smallvec::SmallVec; }
 }
 
 pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_64_with_seed, xxh3_128};

@@ -7,13 +7,13 @@
 //! For example, a merge that turns the text "cat" in the field `title` into "cats" gives one change. Its path is
 //! `[Field("title")]`, it goes from `Length(3)` to `Length(4)`, and it has one [`Splice`] that inserts "s" at 3.
 
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::{Add, AddAssign, Sub, SubAssign};
 
 use crate::Value;
 use crate::clock::dot::Dot;
-use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
 use crate::data::parent::Parent;
 

@@ -41,6 +41,7 @@ mod window;
 
 use core::fmt;
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -52,7 +53,6 @@ pub use parts::ATTRIBUTE_BYTES_MAX;
 pub use style::Expand;
 pub use table::{Axis, Table};
 
-use crate::collections::small::BTreeMap;
 use journal::Journal;
 
 /// The character that stands for an embed.

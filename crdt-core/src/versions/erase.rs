@@ -3,6 +3,7 @@
 //! An entry of a version is erased if the state has seen it, and shows neither it nor a copy of it. An undo or a
 //! restore writes such copies under new dots, so they have to be recognised by their content.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
@@ -10,7 +11,6 @@ use crate::Causal;
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
-use crate::collections::small::BTreeMap;
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::{Detail, Sharers};
 use crate::state::store::DotStore;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::internal::small::BTreeMap as SmallMap;
 
 use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage};
 use crate::primitives::{Own, StorageError};
@@ -18,7 +17,7 @@ pub struct MemoryStorage {
     received: DotSet,
     frontier: DotSet,
     log: BTreeMap<Own, LogRecord>,
-    feed: SmallMap<u64, Vec<u8>>,
+    feed: BTreeMap<u64, Vec<u8>>,
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,

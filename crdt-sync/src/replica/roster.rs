@@ -12,13 +12,14 @@ mod group;
 mod known;
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use core::time::Duration;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
-use crdt_core::internal::small::{BTreeMap, xxh3_64};
+use crdt_core::internal::small::xxh3_64;
 
 use self::known::Base;
 pub(crate) use self::known::Known;

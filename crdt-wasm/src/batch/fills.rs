@@ -5,8 +5,10 @@
 //!
 //! A fill that is never expanded reaches JavaScript as a description, which holds its encoded data.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crdt_sync::crdt_core::changes::Step;
-use crdt_sync::crdt_core::internal::small::{BTreeMap, BTreeSet, hash_of};
+use crdt_sync::crdt_core::internal::small::hash_of;
 
 use super::{Altered, Batch, Mark, Removes, Turn, forget_indexes};
 use crate::fill::Fill;

@@ -16,6 +16,7 @@
 //!
 //! Nothing here is recursive, as a tree may be deeper than the stack.
 
+use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -28,7 +29,6 @@ use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::collections::align::{Index, rising};
 use crate::collections::nested::Nested as _;
-use crate::collections::small::BTreeMap;
 use crate::data::parent::{Parent, TOPS};
 use crate::data::snapshot::{ABSENT, parse_id};
 use crate::plain::PlainErrorKind::BadValue;

@@ -23,14 +23,15 @@
 
 use core::mem;
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
+use hashbrown::HashTable;
 
 use super::Causal;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
 use crate::collections::hash;
-use crate::collections::small::{BTreeSet, HashTable};
 use crate::collections::sort::Sort as _;
 use crate::data::change;
 use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};

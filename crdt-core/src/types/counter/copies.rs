@@ -4,12 +4,12 @@
 //! dots. No other edit writes a zero. The label is made from the dot of the first original, so whoever restores an increment gives
 //! it the same one. Copies with equal labels and amounts count once. To a release without this rule, a copy adds up to its amount.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Counter;
 use crate::ReplicaId;
 use crate::clock::dot::{Dot, DotRun};
-use crate::collections::small::BTreeSet;
 use crate::state::query::{Identity, Query, Undoing};
 use crate::state::store::DotStore as _;
 

@@ -5,13 +5,14 @@
 
 use core::cell::Cell;
 
+use hashbrown::HashTable;
+
 use super::items::Items;
 use crate::clock::by_id;
 use crate::clock::dot::Dot;
 use crate::collections::hash;
 use crate::collections::keyed::Found;
 use crate::collections::slab::SlotId;
-use crate::collections::small::HashTable;
 use crate::state::store::Removable;
 use crate::types::sequence::Point;
 

@@ -1,9 +1,10 @@
 //! Where items were moved to.
 
+use alloc::collections::BTreeMap;
+
 use crate::ReplicaId;
 use crate::clock::dot::Dot;
 use crate::collections::slab::SlotId;
-use crate::collections::small::BTreeMap;
 use crate::types::sequence::Point;
 
 /// The moves that no later one has replaced. An item has several if replicas moved it at the same time; the one with the

@@ -9,6 +9,7 @@
 use core::fmt;
 use core::ops::{Range, RangeBounds};
 
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -21,7 +22,6 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::collections::slab::{Slab, SlotId};
-use crate::collections::small::BTreeSet;
 use crate::state::store::DotStore;
 use crate::types::sequence::{Name, Point, Sequence};
 use crate::types::text::bounds;

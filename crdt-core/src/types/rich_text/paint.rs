@@ -6,6 +6,7 @@
 
 use core::ops::Range;
 
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -14,7 +15,6 @@ use super::style::{Held, Style};
 use super::window::Window;
 use super::{EMBED, Mark, Passage};
 use crate::clock::dot::Dot;
-use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
 use crate::value::Fields;
 use crate::{Text, Value};

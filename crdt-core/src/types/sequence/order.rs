@@ -4,6 +4,7 @@ use core::cmp::Ordering;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use hashbrown::HashTable;
 
 use super::DEPTH_MAX;
 use super::branch::{Branch, Hook};
@@ -11,7 +12,7 @@ use super::rope::Span;
 use crate::ReplicaId;
 use crate::clock::by_id;
 use crate::clock::dot::Dot;
-use crate::collections::small::{HashTable, SmallVec};
+use crate::collections::small::SmallVec;
 
 /// The handle of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
 pub(crate) const ROOT: u32 = 0;

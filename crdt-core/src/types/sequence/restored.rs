@@ -6,6 +6,7 @@
 //! Several dots can then share a place: two writers have restored the character, or the removal has not arrived yet. A
 //! reader sees the greatest dot, which is in the rope. It *covers* the others, which wait here.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -17,7 +18,7 @@ use super::rope::Span;
 use crate::ReplicaId;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
-use crate::collections::small::{BTreeMap, Sort as _};
+use crate::collections::small::Sort as _;
 use crate::state::query::{Basis, Bond};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.

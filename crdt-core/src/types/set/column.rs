@@ -3,6 +3,7 @@
 //! Concurrent additions give one element several dots. Each further entry of it is a *repeat*, which is written as a
 //! reference to the first. Entries are numbered through all sets that are written together.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::{self, Vec};
 use core::iter::Peekable;
 
@@ -10,7 +11,7 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder};
 use crate::collections::nested::Nested as _;
 use crate::collections::slab::SlotId;
-use crate::collections::small::{BTreeMap, SmallVec};
+use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::value::Element;
 

@@ -2,6 +2,7 @@
 
 use core::fmt;
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::entry::Edge;
@@ -12,7 +13,6 @@ use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::slab::SlotId;
-use crate::collections::small::BTreeSet;
 use crate::data::change::Observed;
 use crate::data::parent::Parent;
 use crate::state::store::{DotStore as _, Removable};

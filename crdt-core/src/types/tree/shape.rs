@@ -14,6 +14,7 @@ use core::sync::atomic::AtomicUsize;
 use core::sync::atomic::Ordering::Relaxed;
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use spin::Once;
@@ -22,7 +23,6 @@ use super::graph::Graph;
 use crate::clock::dot::Dot;
 use crate::collections::ordered::Ordered;
 use crate::collections::slab::SlotId;
-use crate::collections::small::BTreeSet;
 use crate::data::parent::Parent;
 
 /// Without a limit, many edges that close one long cycle again and again would cost their product.

@@ -1,5 +1,6 @@
 //! Adds and removes entries of nodes.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::entry::{Edge, TreeEntry, TreePlace, What};
@@ -12,7 +13,6 @@ use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::ordered::Ordered;
 use crate::collections::slab::SlotId;
-use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::parent::Parent;
 use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Reveal, Undoing};

@@ -5,12 +5,12 @@
 //!
 //! A build with `crdt_small` is for browsers, whose store reads only the dots of a batch. It keeps no index.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
 use crdt_core::codec::Canonical as _;
-use crdt_core::internal::small::BTreeMap;
 
 use super::packing::Packing;
 use super::{Rows, first_of, split_shared};

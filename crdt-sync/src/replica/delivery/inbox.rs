@@ -2,11 +2,11 @@
 //!
 //! The *causes* of a record are its writer's previous dot and, in causal mode, the dots in `after`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::internal::small::{BTreeMap, BTreeSet};
 
 use crate::model::Model;
 use crate::primitives::few::Few;

@@ -3,12 +3,13 @@
 //! All records are indexed here, and the newest are also cached in decoded form. Methods that drop records return their
 //! dots, so that the store deletes them, too.
 
+use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crdt_core::ReplicaId;
 use crdt_core::clocks::{Dot, DotSet};
-use crdt_core::internal::small::{BTreeMap, Nested as _};
+use crdt_core::internal::small::Nested as _;
 
 use crate::model::Model;
 use crate::persistence::LogEntry;
