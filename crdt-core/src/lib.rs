@@ -79,6 +79,7 @@
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![no_std]
 #![forbid(unsafe_code)]
+#![cfg_attr(not(test), warn(clippy::needless_for_each))]
 
 extern crate alloc;
 #[cfg(any(test, feature = "std"))]

@@ -210,7 +210,7 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// The value with the floats of a `Custom` type as texts. Outside of structs, where no page reads it and no original can be
     /// kept, an element is encoded like this.
     #[doc(hidden)]
-    fn to_released_value(&self) -> Value {
+    fn to_value_with_floats_as_text(&self) -> Value {
         self.to_value()
     }
 
@@ -459,8 +459,8 @@ impl<T: Element> Element for Option<T> {
         if *value == Value::Null { Some(None) } else { T::from_any_spelling(&unwrap_some(value.clone())).map(Some) }
     }
 
-    fn to_released_value(&self) -> Value {
-        self.as_ref().map_or(Value::Null, |item| wrap_some(item.to_released_value()))
+    fn to_value_with_floats_as_text(&self) -> Value {
+        self.as_ref().map_or(Value::Null, |item| wrap_some(item.to_value_with_floats_as_text()))
     }
 }
 
@@ -549,8 +549,8 @@ macro_rules! tuples {
                 Some(($($name::from_any_spelling(&items[$at])?,)+))
             }
 
-            fn to_released_value(&self) -> Value {
-                Value::List([$(self.$at.to_released_value()),+].into())
+            fn to_value_with_floats_as_text(&self) -> Value {
+                Value::List([$(self.$at.to_value_with_floats_as_text()),+].into())
             }
 
             fn weigh(&self, levels: usize) -> Option<usize> {

@@ -82,6 +82,7 @@
 #![cfg_attr(not(feature = "relay"), doc = "[`Relay`]: #where-to-begin")]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
+#![cfg_attr(not(test), warn(clippy::needless_for_each))]
 
 /// Whether a fault is switched on that a test wants to see caught; never in a build without the simulator.
 macro_rules! faulty {

@@ -1,5 +1,6 @@
 #![doc = include_str!("../SEAM.md")]
 #![forbid(unsafe_code)]
+#![cfg_attr(not(test), warn(clippy::needless_for_each))]
 
 mod acks;
 mod anchor;

@@ -64,7 +64,7 @@ impl Encoder<'_> {
 
     /// The value that an element is written as here.
     pub(crate) fn value_of<T: Element>(&self, item: &T) -> Value {
-        if self.is_in_struct { item.to_value() } else { item.to_released_value() }
+        if self.is_in_struct { item.to_value() } else { item.to_value_with_floats_as_text() }
     }
 
     /// Writes a column of `count` integers from 0 up.

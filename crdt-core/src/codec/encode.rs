@@ -18,7 +18,7 @@ pub struct Encoder<'t> {
     pub(crate) has_sequence: bool,
     /// Wide structs are [flagged](crate::state::bytes) while their flags fit in so many bytes.
     pub(crate) flags_left: usize,
-    /// See [`Element::to_released_value`](crate::values::Element::to_released_value).
+    /// See [`Element::to_value_with_floats_as_text`](crate::values::Element::to_value_with_floats_as_text).
     pub(crate) is_in_struct: bool,
     version: u8,
 }

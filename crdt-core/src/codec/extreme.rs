@@ -17,7 +17,7 @@ macro_rules! extremes {
         /// Encoded as the [`Value`] inside.
         impl<T: Element> Canonical for $extreme<T> {
             fn encode(&self) -> Vec<u8> {
-                self.0.to_released_value().encode()
+                self.0.to_value_with_floats_as_text().encode()
             }
 
             fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
@@ -28,7 +28,7 @@ macro_rules! extremes {
         /// Encoded as the [`Value`] inside, or as null.
         impl<T: Element> Canonical for Option<$extreme<T>> {
             fn encode(&self) -> Vec<u8> {
-                self.as_ref().map(|extreme| extreme.0.clone()).to_released_value().encode()
+                self.as_ref().map(|extreme| extreme.0.clone()).to_value_with_floats_as_text().encode()
             }
 
             fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {

@@ -100,7 +100,7 @@ impl<T: Custom> Element for T {
             .expect("the `Serialize` of a `Custom` type must not fail")
     }
 
-    fn to_released_value(&self) -> Value {
+    fn to_value_with_floats_as_text(&self) -> Value {
         self.serialize(spell::Spell { floats_as_text: true, marks_structs: false })
             .expect("the `Serialize` of a `Custom` type must not fail")
     }
@@ -110,7 +110,7 @@ impl<T: Custom> Element for T {
     }
 
     fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
-        let encode = if is_in_struct { Self::to_value } else { Self::to_released_value };
+        let encode = if is_in_struct { Self::to_value } else { Self::to_value_with_floats_as_text };
         let value = encode(self);
         let fault = match Self::deserialize(read::Read(value.clone())) {
             Err(error) => error.to_string(),

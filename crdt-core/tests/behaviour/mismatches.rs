@@ -191,7 +191,7 @@ fn a_commit_does_not_take_an_unfit_value_for_a_free_place() {
 fn floats_that_a_release_stored_as_texts_open_unchanged() {
     let pins = [10.5, 9.5].map(|x| Pin { x: float(x), stage: None });
     let mut old = Replica::<LwwMap<Value, Value>>::new(1);
-    for text in pins.iter().map(crdt_core::values::Element::to_released_value) {
+    for text in pins.iter().map(crdt_core::values::Element::to_value_with_floats_as_text) {
         assert!(text.to_json()["x"].is_string() && Max::<Pin>::decode(&text.encode()).is_ok());
         let _ = old.edit(|map| map.insert(NOW, text.clone(), text));
     }

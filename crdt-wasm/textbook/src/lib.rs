@@ -3,6 +3,7 @@
 //! The classes of `npm/src/textbook` wrap these. They check the arguments, draw the ids, and read the clock. Values cross as the
 //! bytes of a [`Value`](crdt_core::Value), and each edit returns the bytes of its delta.
 #![forbid(unsafe_code)]
+#![cfg_attr(not(test), warn(clippy::needless_for_each))]
 
 mod clock;
 mod counter;

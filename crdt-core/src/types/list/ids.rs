@@ -25,7 +25,7 @@ pub(super) struct SlotsById(HashTable<Found>);
 
 /// Returns the entry of the table for an item: its slot, and the low half of the hash of its id.
 fn table_entry(id: Dot, slot: SlotId, seed: u64) -> Found {
-    Found::new(hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot)
+    Found { half: hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot }
 }
 
 impl SlotsById {
@@ -36,7 +36,7 @@ impl SlotsById {
 
     /// Removes the entry of an item, if there is one, and frees the table once it is empty.
     pub(super) fn remove(&mut self, id: Dot, slot: SlotId, seed: u64) {
-        if let Ok(entry) = self.0.find_entry(table_entry(id, slot, seed).hash(), |other| other.slot_id() == slot) {
+        if let Ok(entry) = self.0.find_entry(table_entry(id, slot, seed).hash(), |other| other.slot == slot) {
             entry.remove();
         }
         if self.0.is_empty() {
@@ -80,7 +80,7 @@ impl<M: Removable> Items<M> {
             let wanted = table_entry(id, SlotId::FIRST, self.items.seed());
             table.find(wanted.hash(), |other| {
                 if other.half == wanted.half {
-                    consider(other.slot_id());
+                    consider(other.slot);
                 }
                 false
             });

@@ -72,8 +72,9 @@ impl<P: Element> Element for InFlight<P> {
         self.part.check_readable(is_in_struct)
     }
 
-    fn to_released_value(&self) -> Value {
-        InFlight { stage: self.stage, scopes: self.scopes.clone(), part: self.part.to_released_value() }.to_value()
+    fn to_value_with_floats_as_text(&self) -> Value {
+        InFlight { stage: self.stage, scopes: self.scopes.clone(), part: self.part.to_value_with_floats_as_text() }
+            .to_value()
     }
 
     fn from_value(value: Value) -> Option<Self> {
