@@ -155,7 +155,7 @@ pub mod monitoring {
     pub use crate::wire::{Stats, Tier, Traffic, Violations};
 }
 
-/// What a store holds. Implement [`Storage`] to keep a replica in a database of your own.
+/// What a store holds. Implement [`Storage`](store::Storage) to keep a replica in a database of your own.
 pub mod store {
     #[cfg(feature = "redb")]
     pub use crate::backends::redb::Rescued;
