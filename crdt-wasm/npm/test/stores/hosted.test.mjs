@@ -69,7 +69,7 @@ test("a published database of an earlier release takes new documents, once a rol
     const relay = await startApi(context, API + tableOf(asPlain(database)));
     assert.deepEqual([(await relay.count("new")).status, await visit(relay, "a")], [503, { folded: 1, committed: 2 }]);
     if (updater === "relay") await Promise.all([0, 1].map(async () => assert.doesNotMatch(await logOf(context, tableOf(database.url)), /schema.sql/)));
-    else database.sql(read("../../../../crdt-sync/src/relay/storage/postgres/schema.sql"));
+    else database.sql(read("../../../../crdt-sync/src/relay/database/postgres/schema.sql"));
     await until(async () => (await relay.count("new")).status === 200 || sleep(100));
     assert.doesNotMatch(await logOf(context, tableOf(asPlain(database))), /schema.sql/);
     const keyless = "select count(*) from pg_tables where schemaname = 'public' and not exists (select from pg_index where indrelid = tablename::regclass and indisprimary)";

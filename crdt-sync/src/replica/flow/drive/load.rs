@@ -13,8 +13,12 @@ use crate::wire::{Message, Tier};
 
 impl<S: Model> Replica<S> {
     /// Returns whether repairs on this link take turns: this replica is still loading, and the link leads to a member.
+    /// In a bounded group, that includes peers that store the data but offer no group, such as clients over a WebSocket.
     fn takes_turns(&self, link: PeerId) -> bool {
-        !self.group.loading.is_over() && self.group.has_link(link)
+        let could_be_member = |peer: &Peer| peer.may_form_group() && peer.member().is_some();
+        !self.group.loading.is_over()
+            && (self.group.has_link(link)
+                || self.group.is_bounded() && self.links.get(link).is_some_and(could_be_member))
     }
 
     /// Tries to take the turn for a new repair on this link. Returns true if another link has it.
