@@ -10,7 +10,7 @@
 #![cfg_attr(feature = "engine", doc = "* [`engine`]: the log of a message system, such as NATS JetStream;")]
 #![cfg_attr(
     feature = "relay",
-    doc = "* [`relay`](crate::relay): a server for many documents, and the program `crdt-relay`."
+    doc = "* `crdt_sync::relay`: a server for many documents, and the program `crdt-relay`."
 )]
 //!
 //! # Overload

@@ -237,7 +237,7 @@ pub trait DotStore: Default + Clone + 'static {
     /// A store that holds others must pass every call on to the one that the entry belongs to. A store whose writes replace each
     /// other calls [`Undoing::rivals`]. By default, an undo writes the entry again as it was.
     ///
-    /// A [`Checkpoint`](crate::internal::Checkpoint) calls this too, to move the entry to another id. It refuses a store that keeps the
+    /// A replica that reissues its edits calls this too, to move the entry to another id. It refuses a store that keeps the
     /// default. If your entries mean the same under any dot, an empty method allows it.
     fn undo(_entry: &mut Self::Entry, _now: Option<&Self>, _removed: Option<&Self>, undoing: &mut Undoing) {
         if let Query::Reissue(reissue) = &mut undoing.query {
@@ -327,7 +327,7 @@ macro_rules! store_around {
             &mut self,
             way: &Self::Entry,
             depth: usize,
-            built: &mut $crate::internal::Built<'_>,
+            built: &mut $crate::state::edit::fill::Built<'_>,
             visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place),
         ) -> bool {
             built.graft(&mut self.$field, way, depth, visit)
@@ -383,7 +383,7 @@ macro_rules! store_around {
         fn rights_at<'s, 'e>(
             &'s self,
             entry: &'e mut Self::Entry,
-        ) -> Option<(&'s $crate::types::counter::BoundedCounter, &'e mut $crate::internal::Rights)> {
+        ) -> Option<(&'s $crate::types::counter::BoundedCounter, &'e mut $crate::types::counter::Rights)> {
             self.$field.rights_at(entry)
         }
 

@@ -73,7 +73,8 @@ use crate::primitives::Voters;
 /// ```
 /// use crdt_sync::relay::{RelayApi, RelayConfig};
 ///
-/// # let token = "7c1e5a9d3b8f4026c7e1".to_owned();
+/// # use std::hash::{BuildHasher, RandomState};
+/// # let token = format!("{:016x}{:016x}", RandomState::new().hash_one(0), RandomState::new().hash_one(1));
 /// let mut config = RelayConfig::parse("[hook]\nurl = 'https://app.example/access'")?;
 /// config.data = "/var/lib/crdt-relay".into();
 /// config.api = Some(RelayApi::default());

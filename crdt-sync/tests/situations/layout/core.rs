@@ -38,7 +38,9 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("state::patch", "types"),
     // The cursor of JSON takes plain data, and has it planned.
     ("types::json", "plain"),
-    // The macro expands in other crates, so it needs public paths.
+    // These macros expand in other crates, so they need public paths.
+    ("laws::enrol::fields", "internal"),
+    ("types::record::fields", "internal"),
     ("types::record::fields", "plain"),
     // An export reads the text as plain data.
     ("types::rich_text::formats", "plain"),
