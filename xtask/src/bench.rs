@@ -54,7 +54,7 @@ fn gossip(arguments: &[String]) -> Outcome {
 }
 
 fn parallel() -> Outcome {
-    let mut command = run::cargo(["run", "--locked", "--release", "-p", "crdt-core", "--features", "rayon"]);
+    let mut command = run::cargo(["run", "--locked", "--release", "-p", "crdt-core", "--features=all-tests,rayon"]);
     run::run(command.args(["--example", "parallel"]))
 }
 

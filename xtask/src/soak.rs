@@ -127,7 +127,8 @@ fn each_short_history(replicas: u64, depth: u64) -> Tests {
 
 /// Runs the laws on the variant of crdt-core that the npm package has.
 fn small_laws(seed: u64) -> Checked {
-    let arguments = ["test", "--locked", "--package=crdt-core", "--test=small", programs::OPTIMISED];
+    let arguments =
+        ["test", "--locked", "--package=crdt-core", "--features=all-tests", "--test=small", programs::OPTIMISED];
     let mut command = passes::few(run::cargo(arguments));
     // In the folder of the one build, other flags would rebuild everything each time.
     command.env("CARGO_ENCODED_RUSTFLAGS", wasm::SMALL).env("CARGO_TARGET_DIR", run::target_dir().join("small"));

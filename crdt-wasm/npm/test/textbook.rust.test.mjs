@@ -9,7 +9,7 @@ import { GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from
 /** The checks build the peer beside the relay. */
 const [PEER, ...PEER_WORDS] = process.env.RELAY
   ? [join(dirname(process.env.RELAY), "examples/textbook_peer")]
-  : ["cargo", "run", "-q", "-p", "crdt-wasm-textbook", "--example", "textbook_peer"];
+  : ["cargo", "run", "-q", "-p", "crdt-wasm-textbook", "--all-features", "--example", "textbook_peer"];
 
 const RUST_ID = "1".padStart(32, "0");
 

@@ -30,7 +30,7 @@ fn every_decode_seed_is_what_would_be_written_today() {
             let input: Vec<u8> = [choice as u8].into_iter().chain(bytes).collect();
             assert!(
                 committed.iter().any(|file| std::fs::read(file).unwrap() == input),
-                "a seed of {} is not committed: `cargo run --bin seeds`",
+                "a seed of {} is not committed: `cargo run -p crdt-fuzz --all-features --bin seeds`",
                 target.name
             );
             count += 1;
@@ -87,11 +87,16 @@ fn every_history_seed_ends_alike_everywhere() {
 fn every_frames_seed_is_accepted_and_is_what_would_be_written_today() {
     let committed = files("seeds/frames");
     let seeds = frames::seeds();
-    assert_eq!(seeds.len(), committed.len(), "seeds are missing or too many: `cargo run --bin seeds`");
+    assert_eq!(
+        seeds.len(),
+        committed.len(),
+        "seeds are missing or too many: `cargo run -p crdt-fuzz --all-features --bin seeds`"
+    );
     for (name, input) in seeds {
         assert!(frames::check(&input) > 0, "{name} is refused");
         let file = committed.iter().find(|file| file.ends_with(&name));
-        let file = file.unwrap_or_else(|| panic!("{name} is not committed: `cargo run --bin seeds`"));
+        let file = file
+            .unwrap_or_else(|| panic!("{name} is not committed: `cargo run -p crdt-fuzz --all-features --bin seeds`"));
         assert_eq!(std::fs::read(file).unwrap(), input, "{name}");
     }
 }
@@ -100,11 +105,16 @@ fn every_frames_seed_is_accepted_and_is_what_would_be_written_today() {
 fn every_parcel_seed_is_taken_in_and_is_what_would_be_written_today() {
     let committed = files("seeds/parcel");
     let seeds = parcel::seeds();
-    assert_eq!(seeds.len(), committed.len(), "seeds are missing or too many: `cargo run --bin seeds`");
+    assert_eq!(
+        seeds.len(),
+        committed.len(),
+        "seeds are missing or too many: `cargo run -p crdt-fuzz --all-features --bin seeds`"
+    );
     for (name, input) in seeds {
         assert!(parcel::check(&input), "{name} is refused");
         let file = committed.iter().find(|file| file.ends_with(&name));
-        let file = file.unwrap_or_else(|| panic!("{name} is not committed: `cargo run --bin seeds`"));
+        let file = file
+            .unwrap_or_else(|| panic!("{name} is not committed: `cargo run -p crdt-fuzz --all-features --bin seeds`"));
         assert_eq!(std::fs::read(file).unwrap(), input, "{name}");
     }
 }

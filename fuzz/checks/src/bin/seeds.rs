@@ -1,4 +1,4 @@
-//! Writes the committed seeds anew: `cargo run --bin seeds`. Needed after a change
+//! Writes the committed seeds anew: `cargo run -p crdt-fuzz --all-features --bin seeds`. Needed after a change
 //! to the bytes, or with a new type.
 
 use crdt_fuzz::decode::TARGETS;
