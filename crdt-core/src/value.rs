@@ -88,7 +88,7 @@ impl Canonical for Value {
         to.into_bytes()
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+    fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::within(bytes, 0, &no_ids, limits);
         let value = from.value()?;

@@ -8,7 +8,7 @@ use crate::merge::{Max, Min};
 use crate::value::Element;
 
 fn read<T: Element>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
-    let value = Value::read(bytes, limits)?;
+    let value = Value::read(bytes, limits, false)?;
     T::from_value(value).ok_or(DecodeError { at: 0, kind: DecodeErrorKind::OtherType })
 }
 
@@ -20,7 +20,7 @@ macro_rules! extremes {
                 self.0.to_value_with_floats_as_text().encode()
             }
 
-            fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+            fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
                 read(bytes, limits).map(Self)
             }
         }
@@ -31,7 +31,7 @@ macro_rules! extremes {
                 self.as_ref().map(|extreme| extreme.0.clone()).to_value_with_floats_as_text().encode()
             }
 
-            fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+            fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
                 Ok(read::<Option<T>>(bytes, limits)?.map($extreme))
             }
         }

@@ -67,14 +67,15 @@ pub trait Canonical: Sized {
         decode_canonical(bytes, limits)
     }
 
-    /// Reads without checking the spelling.
+    /// Reads a value. Without `checks_spelling`, it also takes encodings that are not canonical: tests encode that value
+    /// again to find out which bytes the check must refuse.
     #[doc(hidden)]
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError>;
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError>;
 }
 
 /// Reads a value, and refuses it unless encoding it gives the same bytes.
 fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
-    let value = T::read(bytes, limits)?;
+    let value = T::read(bytes, limits, true)?;
     // One spelling per value: what is read must be what would be written.
     check_spelling(&value.encode(), bytes).map(|()| value)
 }
@@ -146,16 +147,21 @@ fn begin(form: Form, table: &Ids) -> Encoder<'_> {
     to
 }
 
-/// Reads a buffer of one of these forms.
+/// Reads a buffer of one of these forms. With `checks_spelling`, its ids must ascend, and `body` must check that the
+/// table has just the ids that an encoder puts there.
 pub(crate) fn read<T>(
     bytes: &[u8],
     limits: DecodeLimits,
+    checks_spelling: bool,
     wanted: &[Form],
     body: impl FnOnce(Form, &mut Decoder<'_>) -> Result<T, DecodeError>,
 ) -> Result<T, DecodeError> {
     let (form, ids, position) = open(bytes, &limits, wanted)?;
     let mut from = Decoder::within(bytes, position, &ids, limits);
-    let value = body(form, &mut from)?;
+    let value = from.checking(checks_spelling, |from| {
+        from.spelled(from.ids().is_sorted())?;
+        body(form, from)
+    })?;
     if from.remaining() > 0 {
         return Err(from.error(DecodeErrorKind::TooLong));
     }
@@ -185,7 +191,7 @@ pub(crate) fn recode<T>(
         seed: crate::collections::hash::of(0, &bytes),
         ..DecodeLimits::default()
     };
-    read(&bytes, limits, &[Form::State], |_, from| from.kind().and_then(|_| decode(from))).ok()
+    read(&bytes, limits, false, &[Form::State], |_, from| from.kind().and_then(|_| decode(from))).ok()
 }
 
 /// Validates and reads the header of a buffer. Returns its form, which must be among those `wanted`, its ids, and the
@@ -244,7 +250,22 @@ pub(crate) fn read_root<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, Decode
         from.byte()?;
         return Ok(S::with_seed(from.seed()));
     }
-    read_store::<S>(1, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
+
+    let read =
+        |from: &mut Decoder<'_>| read_store::<S>(1, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort));
+    if S::CHECKS_SPELLING || !from.checks_spelling() {
+        return read(from);
+    }
+
+    // Nothing is known of how this store reads, so it is written again, with the same ids and the same origin of dots.
+    let start = from.position();
+    let store = from.checking(false, read)?;
+    let mut again = Encoder::new(from.table());
+    again.origin = from.origin;
+    write_root(&store, &mut again);
+    check_spelling(&again.into_bytes(), from.between(start, from.position()))
+        .map_err(|error| DecodeError { at: start + error.at, ..error })?;
+    Ok(store)
 }
 
 /// Reads a kind, and the columns of `count` stores of it. None of them may be empty.
@@ -284,8 +305,8 @@ impl<S: DotStore> Canonical for Causal<S> {
         decode_with_root::<Self, S>(bytes, limits)
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::State], |_, from| {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::State], |_, from| {
             let seen = from.dot_set()?;
             let store = read_root(from)?;
             Self::from_parts(store, seen, from.seed()).map_err(|fault| invalid(from, fault))
@@ -352,8 +373,8 @@ impl<S: DotStore> Canonical for Delta<S> {
         decode_with_root::<Self, S>(bytes, limits)
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Delta, Form::Additions], |form, from| {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Delta, Form::Additions], |form, from| {
             let mut own = DotSet::with_seed(from.seed());
             let mut retired = DotSet::with_seed(from.seed());
             if form == Form::Delta {
@@ -412,8 +433,8 @@ impl Canonical for DotSet {
         write(Form::Dots, ids_of(self), |to| to.dot_set(self))
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Dots], |_, from| from.dot_set())
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Dots], |_, from| from.dot_set())
     }
 }
 
@@ -422,8 +443,8 @@ impl Canonical for VersionVector {
         write(Form::Version, self.iter().map(|(replica, _)| replica), |to| to.dot_set(&DotSet::from(self)))
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Version], |_, from| from.dot_set().map(|set| set.version()))
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Version], |_, from| from.dot_set().map(|set| set.version()))
     }
 }
 
@@ -435,8 +456,8 @@ impl Canonical for Summary {
         })
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Summary], |_, from| {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Summary], |_, from| {
             let seen = from.dot_set()?;
             let live = from.dot_set()?;
             if !live.is_subset(&seen) {

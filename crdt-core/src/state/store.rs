@@ -272,6 +272,12 @@ pub trait DotStore: Default + Clone + 'static {
     /// If the bytes are not `count` valid stores of this type.
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError>;
 
+    /// Whether [`decode_many`](Self::decode_many) refuses all bytes that [`encode_many`](Self::encode_many) would not
+    /// write, if its decoder checks the spelling. A store that holds others passes on what they say. Where this is
+    /// false, as for a store of the user's own, the outermost store is encoded again and compared.
+    #[doc(hidden)]
+    const CHECKS_SPELLING: bool = false;
+
     /// Writes what [`encode_many`](Self::encode_many) writes of a store with just this entry, without making the store. After
     /// `None`, the caller drops the bytes.
     #[doc(hidden)]

@@ -19,7 +19,7 @@ pub(crate) const BYTES_MIN: usize = 257 * 257;
 pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     let start = from.position();
     from.is_flagged = true;
-    let store = read_root(from);
+    let store = from.checking(false, read_root);
     from.is_flagged = false;
     let store: S = store.ok()?;
 
@@ -41,7 +41,7 @@ pub(crate) fn to_canonical<S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> O
         return None;
     }
 
-    let converted = super::read(bytes, limits, &[Form::State, Form::Delta, Form::Additions], |form, from| {
+    let converted = super::read(bytes, limits, false, &[Form::State, Form::Delta, Form::Additions], |form, from| {
         // The header and the sets of dots are the same in both encodings, so they are copied. A state has its seen
         // dots, a delta its created and its retired ones, and a delta that only adds has no set.
         let dot_sets = match form {

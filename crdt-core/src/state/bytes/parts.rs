@@ -7,7 +7,7 @@
 use alloc::boxed::Box;
 
 use super::flagged;
-use super::{check_spelling, read_root, write_root};
+use super::{read_root, write_root};
 use crate::Delta;
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
@@ -121,19 +121,9 @@ impl<S: DotStore> Entries<S> {
         })
     }
 
-    /// Reads entries with their dots, and checks that their encoding is canonical by writing them again.
+    /// Reads entries with their dots, and checks that their encoding is canonical.
     fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        let start = from.position();
-        let store: S = read_root(from)?;
-
-        // Encode with the same table of ids and the same `origin`, the dot that all dots are written relative to.
-        let mut again = Encoder::new(from.table());
-        again.origin = from.origin;
-        write_root(&store, &mut again);
-        let read = Self::from_store(store, from)?;
-        check_spelling(&again.into_bytes(), from.between(start, from.position()))
-            .map_err(|error| DecodeError { at: start + error.at, ..error })?;
-        Ok(read)
+        Self::from_store(from.checking(true, read_root)?, from)
     }
 
     /// Converts a store that was just read into entries, and returns them with their dots. Fails if it has a dot twice.

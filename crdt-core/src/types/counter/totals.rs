@@ -433,8 +433,13 @@ impl<T: Total> Totals<T> {
 
     /// Decodes what `encode_alone` wrote for a counter of this kind. A single 0 stands for an empty counter. Fails for
     /// another kind, and unless the ids ascend and each has counted something, so that a counter has only one encoding.
-    pub(super) fn read_alone(kind: Kind, bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Plain], |_, from| {
+    pub(super) fn read_alone(
+        kind: Kind,
+        bytes: &[u8],
+        limits: DecodeLimits,
+        checks_spelling: bool,
+    ) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Plain], |_, from| {
             let mut totals = Self::default();
             if from.peek() == Some(0) {
                 from.byte()?;
@@ -554,8 +559,8 @@ macro_rules! is_totals {
                 self.totals.encode_alone(<Self as $crate::dot_store::DotStore>::KIND)
             }
 
-            fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits) -> Result<Self, $crate::DecodeError> {
-                Totals::read_alone(<Self as $crate::dot_store::DotStore>::KIND, bytes, limits).map(|totals| Self { totals: $crate::collections::small::large(totals) })
+            fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits, checks_spelling: bool) -> Result<Self, $crate::DecodeError> {
+                Totals::read_alone(<Self as $crate::dot_store::DotStore>::KIND, bytes, limits, checks_spelling).map(|totals| Self { totals: $crate::collections::small::large(totals) })
             }
         }
 

@@ -128,8 +128,8 @@ impl Canonical for Anchor {
         })
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Anchor], |_, from| {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Anchor], |_, from| {
             let mut beside = None;
             if flag(from)? {
                 let only = columns::read(1, from)?.pop().filter(|only| only.len().len == 1);

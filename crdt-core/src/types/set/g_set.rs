@@ -267,8 +267,8 @@ impl<T: Element> Canonical for GSet<T> {
         })
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        read(bytes, limits, &[Form::Plain], |_, from| {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+        read(bytes, limits, checks_spelling, &[Form::Plain], |_, from| {
             if from.kind()? != Kind::GSet {
                 return Err(from.error(DecodeErrorKind::OtherKind));
             }
