@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use crdt_core::{Causal, Document};
 
 use super::RelayNode;
-use super::charge::Charge;
+use super::charge::{Charge, Sizes};
 use super::dirty::Marker;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
@@ -133,6 +133,20 @@ impl Statistics {
         }
     }
 
+    /// Ends the pause before the next weighing, if uploads are charged. Their memory may be free now, and the next
+    /// upload would be refused for it.
+    fn repair_ended(&self) {
+        if self.charge.sizes().staged > 0 {
+            self.known.update(|known| known.weighed = known.weighed.map(|(covered, _)| (covered, Instant::now())));
+        }
+    }
+
+    /// Returns true if a weighing now is likely to lower the charge.
+    pub(super) fn may_be_overcharged(&self) -> bool {
+        let Sizes { staged, grown, .. } = self.charge.sizes();
+        grown > 0 || staged > 0 && self.known().weighed.is_some_and(|(_, pause_ends)| pause_ends <= Instant::now())
+    }
+
     /// Returns true if the estimate includes upper bounds, or was not made at the node's present count of `changes`.
     fn is_stale(&self, changes: u64) -> bool {
         self.charge.is_provisional() || self.known().weighed.is_none_or(|(covered, _)| covered != changes)
@@ -177,8 +191,10 @@ struct Observing {
 
 impl Observer for Observing {
     fn event(&mut self, event: &Event) {
-        if let Event::WriterOverQuota { over, .. } = event {
-            self.statistics.charge.report_full(over.bytes_max);
+        match event {
+            Event::WriterOverQuota { over, .. } => self.statistics.charge.report_full(over.bytes_max),
+            Event::Repaired { .. } | Event::RepairFailed { .. } => self.statistics.repair_ended(),
+            _ => {}
         }
     }
 

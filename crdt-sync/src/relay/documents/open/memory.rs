@@ -120,13 +120,13 @@ impl OpenDocuments {
 }
 
 impl Table {
-    /// Weighs each document that is charged with an upper bound for its inputs. That mostly lowers the charge, and is
-    /// cheaper than closing anything.
+    /// Weighs each document that is charged with an upper bound for its inputs, or for uploads that may have ended.
+    /// That mostly lowers the charge, and is cheaper than closing anything.
     async fn weigh_grown(&self) {
         let mut grown = Vec::new();
         for (_, slot) in self.all() {
             let Ok(locked) = slot.0.try_lock() else { continue };
-            if let Some(opened) = locked.as_ref().filter(|opened| opened.statistics.charge.sizes().grown > 0) {
+            if let Some(opened) = locked.as_ref().filter(|opened| opened.statistics.may_be_overcharged()) {
                 grown.push((opened.statistics.clone(), Arc::clone(&opened.node)));
             }
         }
