@@ -9,8 +9,7 @@
 //!     pub struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag }
 //! }
 //!
-//! let mut alice = Writer::new(ReplicaId::from_u128(1));
-//! let mut bob = Writer::new(ReplicaId::from_u128(2));
+//! let (mut alice, mut bob) = (Writer::random(), Writer::random());
 //! let (mut phone, mut tablet) = (Causal::<Cart>::new(), Causal::<Cart>::new());
 //!
 //! let (delta, ()) = phone.edit(&mut alice, |cart| cart.items().entry("milk").add(2));
@@ -75,7 +74,7 @@
 //! Each writer needs an id of its own, so take a new one after you restore a backup. If two writers share an id, merging
 //! whole states can leave replicas different; see [`Causal::equivocations`].
 //!
-//! The crate reads no clock and does no I/O. It draws random numbers only in [`ReplicaId::random`].
+//! The crate does no I/O. It reads the clock only in [`Timestamp::now`], and draws random numbers only for a random id.
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![no_std]
 #![forbid(unsafe_code)]
@@ -127,6 +126,7 @@ pub mod clocks {
     pub use crate::clock::dot::{Dot, DotRun};
     pub use crate::clock::dot_set::DotSet;
     pub use crate::clock::hybrid::Skew;
+    pub use crate::clock::writer::Author;
     pub use crate::state::causal::Summary;
 }
 

@@ -3,30 +3,37 @@
 //! ```
 //! use crdt_core::textbook::*;
 //!
-//! let (east, west) = (ReplicaId::from_u128(1), ReplicaId::from_u128(2));
+//! // Each edit names its writer, and returns a delta.
+//! let (mut east, mut west) = (Writer::random(), Writer::random());
 //!
-//! // Clocks, counters of totals and grow-only sets are edited directly.
 //! let (mut a, mut b) = (VersionVector::new(), VersionVector::new());
-//! a.increment(east);
-//! b.increment(west);
+//! a.increment(&mut east);
+//! b.increment(&mut west);
 //! assert_eq!(a.compare(&b), Causality::Concurrent);
 //!
 //! let (mut a, mut b) = (PnCounter::new(), PnCounter::new());
-//! a.increment(east, 3)?;
-//! b.decrement(west, 1)?;
-//! let bytes = b.encode();                                            // send these in any way
+//! a.increment(&mut east, 3)?;
+//! let bytes = b.decrement(&mut west, 1)?.encode();                   // send these in any way
 //! a.merge(PnCounter::decode(&bytes)?);
 //! assert_eq!(a.value(), 2);
 //!
-//! // A type that can remove must know what it has seen. Its `new` makes a `Causal`, which a `Writer` edits.
-//! let (mut at_east, mut at_west) = (Writer::new(east), Writer::new(west));
-//! let (mut a, mut b) = (OrSet::<String>::new(), OrSet::<String>::new());
-//! let (delta, _) = a.edit(&mut at_east, |set| set.insert("tea"));
-//! b.merge(delta);
-//! let _ = a.edit(&mut at_east, |set| set.remove("tea"));
-//! let _ = b.edit(&mut at_west, |set| set.insert("tea"));
+//! // A type that can remove must know what it has seen. So its `new` makes a `Causal`, which keeps that.
+//! let (mut a, mut b) = (OrSet::<String>::new(), OrSet::new());
+//! b.merge(a.insert(&mut east, "tea"));
+//! a.remove(&mut east, "tea");
+//! b.insert(&mut west, "tea");
 //! a.merge(b);
 //! assert!(a.contains("tea"));                                        // the insert wins
+//!
+//! let (mut price, mut title) = (MvRegister::<u64>::new(), LwwRegister::<String>::new());
+//! price.write(&mut east, 9_u64);
+//! title.write(&mut east, Timestamp::now(), "Tea");
+//!
+//! // Several steps make one edit with one delta.
+//! let (_delta, ()) = a.edit(&mut east, |set| {
+//!     set.insert("milk");
+//!     set.remove("tea");
+//! });
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
@@ -37,7 +44,7 @@
 //! | G-Counter, PN-Counter | [`GCounter`], [`PnCounter`]; [`Counter`] in a map | `GCounter`, `PNCounter` |
 //! | G-Set | [`GSet`] | `GSet` |
 //! | observed-remove set, add-wins set | [`OrSet`] | `Orswot` |
-//! | last-writer-wins register | [`LwwRegister`], with a [`HybridClock`] | `LWWReg` |
+//! | last-writer-wins register | [`LwwRegister`] | `LWWReg` |
 //! | multi-value register | [`MvRegister`] | `MVReg` |
 //! | observed-remove map | [`OrMap`] | `Map` |
 //!

@@ -43,6 +43,7 @@ mod hints;
 pub(crate) mod json;
 pub mod list;
 pub mod map;
+mod one_call;
 pub mod record;
 mod red;
 pub mod register;

@@ -21,6 +21,17 @@ impl Timestamp {
         Self(ms << 16 | counter as u64)
     }
 
+    /// Reads the system's clock (feature `std`). A time before 1970 counts as 0.
+    ///
+    /// # Panics
+    /// On `wasm32-unknown-unknown`, which has no clock. Pass the milliseconds to [`new`](Self::new) there.
+    #[cfg(feature = "std")]
+    #[must_use]
+    pub fn now() -> Self {
+        let elapsed = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        Self::new(u64::try_from(elapsed.as_millis()).unwrap_or(MS_MAX), 0)
+    }
+
     /// Returns the milliseconds.
     #[must_use]
     pub const fn ms(self) -> u64 {

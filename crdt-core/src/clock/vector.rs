@@ -5,6 +5,7 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 
 use crate::clock::dot::COUNTER_MAX;
+use crate::clock::writer::Author;
 use crate::collections::ordered::{At, Ordered};
 use crate::{Merge, ReplicaId};
 
@@ -67,23 +68,41 @@ impl VersionVector {
         }
     }
 
-    /// Counts one more event of a replica. Returns its new count.
+    /// Counts one more event of an author. For a [`Writer`](crate::Writer) it returns the delta, which is a version with
+    /// only that entry. For a bare id it returns the new count.
     ///
     /// ```
-    /// use crdt_core::{ReplicaId, VersionVector};
+    /// use crdt_core::textbook::*;
     ///
-    /// let (me, mut clock) = (ReplicaId::from_u128(1), VersionVector::new());
-    /// let before = clock.clone();
-    /// assert_eq!([clock.increment(me), clock.increment(me)], [1, 2]);
-    /// assert!(before < clock);
+    /// let mut me = Writer::random();
+    /// let (mut here, mut there) = (VersionVector::new(), VersionVector::new());
+    /// let delta = here.increment(&mut me);
+    /// assert!(there < here);
+    /// there.merge(delta);
+    /// assert_eq!(there, here);
+    /// assert_eq!(here.increment(ReplicaId::random()), 1);
     /// ```
     ///
     /// # Panics
     /// If the count is [`COUNTER_MAX`] already.
-    pub fn increment(&mut self, replica: ReplicaId) -> u64 {
+    #[inline]
+    pub fn increment<A: Author>(&mut self, mut author: A) -> A::Tick {
+        let replica = author.id_for(|| self.iter().map(|(id, _)| id), |id| [self.get(id), 0]);
+        let count = self.count_one(replica);
+        author.counted([count, 0]);
+        A::tick(replica, count)
+    }
+
+    fn count_one(&mut self, replica: ReplicaId) -> u64 {
         let count = self.get(replica) + 1;
         self.raise(replica, count);
         count
+    }
+
+    /// Makes a version with one entry, whose count is above 0.
+    #[inline]
+    pub(crate) fn single(replica: ReplicaId, count: u64) -> Self {
+        Self { entries: Ordered::of((replica, count)), recent: At::default() }
     }
 
     /// Raises a replica's entry to `count`. Returns true if it was lower; otherwise nothing changes.

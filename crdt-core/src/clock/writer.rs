@@ -1,48 +1,100 @@
 //! The identity under which a replica edits.
 
-use crate::ReplicaId;
+mod author;
+mod lanes;
+
+pub use author::Author;
+
+use alloc::boxed::Box;
+use core::fmt;
+
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::collections::runs::Runs;
+use crate::{ReplicaId, Timestamp};
+use lanes::{Lanes, Progress};
 
 /// How far ahead a known dot of one's own id may lie to be believed.
 const JUMP_MAX: u64 = 1 << 32;
 
-/// The identity under which a replica edits: its id, and how many dots it has issued.
+/// The author of edits. Make one for each run of your program, and use it for all objects.
+///
+/// ```
+/// use crdt_core::textbook::*;
+///
+/// let mut me = Writer::random();
+/// let (mut likes, mut tags) = (PnCounter::new(), OrSet::<String>::new());
+/// likes.increment(&mut me, 5)?;
+/// tags.insert(&mut me, "tea");
+///
+/// let mut copy = likes.clone();                                      // two copies, one writer
+/// likes.increment(&mut me, 1)?;
+/// copy.increment(&mut me, 2)?;
+/// likes.merge(copy);
+/// assert_eq!(likes.value(), 8);
+/// # Ok::<(), EditError>(())
+/// ```
+///
+/// A writer edits under one id for each object. The first object gets [`id`](Self::id), and the others get ids that are
+/// derived from it. An id goes on only in an object that has all edits that were made under it. So a clone, an older
+/// save or an emptied object takes a fresh id, and no edit is lost. Saving an object and loading it again takes none.
+///
+/// **Cost.** A writer keeps about 50 bytes for each object that it has edited. After two million objects it forgets
+/// them, and each takes one more id.
 ///
 /// A `Writer` can be neither cloned nor serialised. Two writers with the same id would give the same dot to two
-/// different edits, and one of the two edits would be lost. After a restart there are two ways to continue:
-///
-/// - Make a writer with a fresh id: [`new`](Self::new). This is always safe.
-/// - Keep the id: [`resume`](Self::resume). This is safe only if [`last`](Self::last) was stored durably before any of
-///   its dots left the replica.
-///
-/// Use one writer per [`Causal`](crate::Causal). Sharing one among several is safe, but leaves gaps in the dots that
-/// each of them has seen, at 16 bytes a gap.
+/// different edits, and one of the two edits would be lost.
 ///
 /// ```compile_fail
 /// # use crdt_core::{ReplicaId, Writer};
 /// let me = Writer::new(ReplicaId::from_u128(1));
 /// let forged = me.clone();                                       // no such method
 /// ```
-#[derive(Debug)]
 pub struct Writer {
+    /// The lane of the latest edit.
     id: ReplicaId,
-    last: u64,
-    in_order: bool,
+    progress: Progress,
+    /// `None` until the writer leaves its first lane.
+    lanes: Option<Box<Lanes>>,
+    mode: Mode,
+    /// The time of the latest write to a last-writer-wins register.
+    stamp: Timestamp,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    IdForEachObject,
+    OneId,
+    InOrder,
 }
 
 impl Writer {
-    /// Makes a writer that has not issued any dot. The id must be fresh: never used by another writer.
+    /// Makes a writer with a random id.
+    ///
+    /// # Panics
+    /// As [`ReplicaId::random`].
+    #[cfg(feature = "random")]
     #[must_use]
-    pub const fn new(id: ReplicaId) -> Self {
-        Self::resume(id, 0)
+    pub fn random() -> Self {
+        Self::new(ReplicaId::random())
     }
 
-    /// Makes a writer that continues after `last`, the highest counter that may have been issued under this id.
+    /// Makes a writer that has not edited yet. The id must be fresh: never used by another writer.
+    #[must_use]
+    pub const fn new(id: ReplicaId) -> Self {
+        Self::with_mode(id, 0, Mode::IdForEachObject)
+    }
+
+    /// Makes a writer that keeps one id, and continues after `last`, the highest counter that may have been issued
+    /// under it. Use it where the id matters, as for the rights of a
+    /// [`BoundedCounter`](crate::types::counter::BoundedCounter).
+    ///
+    /// This is safe only if [`last`](Self::last) was stored durably before any of its dots left the replica, and only
+    /// for the newest copy of a counter or clock. Among several [`Causal`](crate::Causal)s, such a writer leaves gaps
+    /// in the dots that each has seen, at 16 bytes a gap.
     #[must_use]
     pub const fn resume(id: ReplicaId, last: u64) -> Self {
-        Self { id, last, in_order: false }
+        Self::with_mode(id, last, Mode::OneId)
     }
 
     /// Makes a writer for edits that several replicas make in one order under a common id. Only such a writer can write
@@ -52,25 +104,34 @@ impl Writer {
     /// hold all edits before it.
     #[must_use]
     pub const fn in_order(id: ReplicaId, last: u64) -> Self {
-        Self { id, last, in_order: true }
+        Self::with_mode(id, last, Mode::InOrder)
+    }
+
+    const fn with_mode(id: ReplicaId, last: u64, mode: Mode) -> Self {
+        Self { id, progress: Progress { dots: last, totals: [0; 2] }, lanes: None, mode, stamp: Timestamp::new(0, 0) }
     }
 
     /// Returns whether this writer is for edits in one order.
     #[must_use]
     pub const fn is_in_order(&self) -> bool {
-        self.in_order
+        matches!(self.mode, Mode::InOrder)
     }
 
-    /// Returns the replica id.
+    /// Returns the id that the writer was made with. It edits its first object under this id.
+    #[inline]
     #[must_use]
-    pub const fn id(&self) -> ReplicaId {
-        self.id
+    pub fn id(&self) -> ReplicaId {
+        self.lanes.as_ref().map_or(self.id, |lanes| lanes.first_id())
     }
 
-    /// Returns the highest counter issued so far, or 0 before the first edit.
+    /// Returns the highest counter issued so far under [`id`](Self::id), or 0 before the first edit.
+    #[inline]
     #[must_use]
-    pub const fn last(&self) -> u64 {
-        self.last
+    pub fn last(&self) -> u64 {
+        match &self.lanes {
+            Some(lanes) if lanes.first_id() != self.id => lanes.first_progress().dots,
+            _ => self.progress.dots,
+        }
     }
 
     /// Returns the dots in `seen` that carry this writer's id although this writer did not issue them. If there are
@@ -83,12 +144,85 @@ impl Writer {
     #[must_use]
     pub fn issued_elsewhere(&self, seen: &DotSet) -> DotSet {
         let mut mine = DotSet::new();
-        if self.last > 0 {
-            mine.insert_run(self.id, 1, self.last.min(COUNTER_MAX));
+        if self.last() > 0 {
+            mine.insert_run(self.id(), 1, self.last().min(COUNTER_MAX));
         }
         let mut under_my_id = DotSet::new();
-        under_my_id.insert_run(self.id, 1, COUNTER_MAX);
+        under_my_id.insert_run(self.id(), 1, COUNTER_MAX);
         under_my_id.intersection(seen).difference(&mine)
+    }
+}
+
+impl fmt::Debug for Writer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Writer").field("id", &self.id()).field("last", &self.last()).finish_non_exhaustive()
+    }
+}
+
+/// Choosing the lane of an edit.
+impl Writer {
+    /// Chooses the id for an edit of a state that has seen these dots.
+    #[inline]
+    pub(crate) fn turn_to(&mut self, seen: &DotSet) {
+        let ids = || seen.rows().map(|(id, _)| id);
+        self.choose_lane(ids, |id| Progress { dots: seen.row(id).map_or(0, Runs::prefix), totals: [0; 2] });
+    }
+
+    /// Stays with the chosen id, for an edit in several steps whose dots the state sees only at the end.
+    pub(crate) fn keep_id(&mut self) {
+        if self.mode == Mode::IdForEachObject {
+            self.mode = Mode::OneId;
+        }
+    }
+
+    /// Stays in the lane if the object has seen all of it. An unused lane is left for one that the object has already.
+    #[inline]
+    fn choose_lane<I: Iterator<Item = ReplicaId>>(
+        &mut self,
+        ids: impl FnOnce() -> I,
+        seen: impl Fn(ReplicaId) -> Progress,
+    ) {
+        if self.mode != Mode::IdForEachObject {
+            return;
+        }
+        let stays = if self.progress.is_zero() { self.lanes.is_none() } else { seen(self.id).covers(self.progress) };
+        if !stays {
+            self.change_lane(&mut ids(), &seen);
+        }
+    }
+
+    #[cold]
+    fn change_lane(&mut self, ids: &mut dyn Iterator<Item = ReplicaId>, seen: &dyn Fn(ReplicaId) -> Progress) {
+        let lanes = self.lanes.get_or_insert_with(|| Box::new(Lanes::new(self.id)));
+        let is_used = !self.progress.is_zero();
+        if is_used {
+            lanes.leave(self.id, self.progress);
+        }
+        match lanes.seen_by(ids, seen) {
+            Some(lane) => (self.id, self.progress) = lane,
+            None if is_used => (self.id, self.progress) = (lanes.fresh(), Progress::default()),
+            None => {}
+        }
+    }
+
+    /// Returns the timestamp for a write at the time `now`. Writes in one millisecond keep their order.
+    #[inline]
+    pub(crate) fn stamp(&mut self, now: Timestamp) -> Timestamp {
+        self.stamp = if now.ms() == self.stamp.ms() { now.max(self.stamp.after(1)) } else { now };
+        self.stamp
+    }
+}
+
+/// Issuing dots in the chosen lane.
+impl Writer {
+    /// The id of the edit under way.
+    pub(crate) const fn replica(&self) -> ReplicaId {
+        self.id
+    }
+
+    /// The highest counter that was issued under that id.
+    pub(crate) const fn counter(&self) -> u64 {
+        self.progress.dots
     }
 
     /// The next dot, past those of this id that `seen` holds, so that no dot which is known here is ever used again. A
@@ -98,14 +232,14 @@ impl Writer {
     #[inline]
     pub(crate) fn issue(&mut self, seen: &DotSet) -> Option<Dot> {
         let dot = self.next_dot(seen)?;
-        self.last = dot.counter();
+        self.progress.dots = dot.counter();
         Some(dot)
     }
 
     /// What [`issue`](Self::issue) would answer.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn next_dot(&self, seen: &DotSet) -> Option<Dot> {
-        let mut next = self.last.saturating_add(1);
+        let mut next = self.progress.dots.saturating_add(1);
         if let Some(runs) = seen.row(self.id).filter(|runs| runs.last() >= Some(next)) {
             next = after_known(runs, next);
         }
@@ -118,14 +252,19 @@ impl Writer {
     /// As many dots that follow each other, none of which is known.
     pub(crate) fn issue_run(&mut self, seen: &DotSet, len: u64) -> Option<DotRun> {
         let dots = self.next_run(seen, len)?;
-        self.last = dots.last().counter();
+        self.progress.dots = dots.last().counter();
         Some(dots)
     }
 
     /// Marks all dots up to `last` as issued. The caller has previewed a run with `next_run`, and has used it this far.
     pub(crate) fn issue_up_to(&mut self, last: Dot) {
         debug_assert_eq!(last.replica(), self.id);
-        self.last = last.counter();
+        self.progress.dots = last.counter();
+    }
+
+    /// Takes back the dots after `last`, which nobody has seen.
+    pub(crate) fn take_back(&mut self, last: u64) {
+        self.progress.dots = last;
     }
 
     /// What [`issue_run`](Self::issue_run) would answer.
@@ -150,11 +289,4 @@ fn after_known(runs: &Runs, next: u64) -> u64 {
     let ahead = runs.iter().rev().take_while(|run| run.last >= next);
     let mut believed = ahead.filter(|run| run.first <= next.saturating_add(JUMP_MAX));
     believed.next().map_or(next, |run| run.last.saturating_add(1))
-}
-
-impl Writer {
-    /// Takes back the dots after `last`, which nobody has seen.
-    pub(crate) fn take_back(&mut self, last: u64) {
-        self.last = last;
-    }
 }

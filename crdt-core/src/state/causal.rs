@@ -151,6 +151,7 @@ impl<S: DotStore> Causal<S> {
     /// returns [`EditError::TooLarge`], [`EditError::Exhausted`] or [`EditError::Red`]. The same holds for a key or value
     /// that does not read back, and [`EditError::Unreadable`].
     #[inline]
+    #[must_use = "a delta has to be sent to the other replicas"]
     pub fn edit<R>(&mut self, writer: &mut Writer, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> (Delta<S>, R) {
         let mut delta = Delta::with_seed(self.held.live.seed());
         let mut transaction = Transaction::new(self, writer, &mut delta, false);
@@ -209,6 +210,7 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// If the writer has used all of its 2⁴⁸ dots.
     pub fn mark(&mut self, writer: &mut Writer) -> Dot {
+        writer.turn_to(&self.seen);
         let dot = writer.issue(&self.seen).expect("a writer issues at most 2^48 dots");
         self.seen.insert(dot);
         dot
@@ -221,6 +223,7 @@ impl<S: DotStore> Causal<S> {
     ///
     /// If the peer can send its [`Summary`], [`diff`](Self::diff) returns a smaller delta. If the peer's state is at
     /// hand, so does [`diff_to`](Self::diff_to).
+    #[must_use]
     pub fn delta_since(&self, seen: &DotSet) -> Delta<S> {
         let retired = self.seen.intersection(seen).difference(&self.live());
         self.delta_with(seen, retired)
@@ -228,6 +231,7 @@ impl<S: DotStore> Causal<S> {
 
     /// Returns the smallest delta that brings the replica with this summary up to date. It contains no entry that the
     /// replica already has, and no dot that the replica already knows to be retired.
+    #[must_use]
     pub fn diff(&self, peer: &Summary) -> Delta<S> {
         let retired = peer.live.intersection(&self.seen).difference(&self.live());
         self.delta_with(&peer.seen, retired)
@@ -248,6 +252,7 @@ impl<S: DotStore> Causal<S> {
     /// let changes = mine.merge_changes(&theirs.diff_to(&mine));
     /// assert_eq!(changes.len(), 1);
     /// ```
+    #[must_use]
     pub fn diff_to(&self, peer: &Self) -> Delta<S> {
         let mut retired = DotSet::new();
         for dots in peer.held.live.retired_by(&self.seen, &self.held.live) {
@@ -257,12 +262,14 @@ impl<S: DotStore> Causal<S> {
     }
 
     /// Returns the whole state as a delta.
+    #[must_use]
     pub fn to_delta(&self) -> Delta<S> {
         self.delta_with(&DotSet::new(), DotSet::new())
     }
 
     /// Turns the whole state into a delta, without copying it. An empty state with the same seed merges that delta
     /// without a copy, too, if it is passed by value.
+    #[must_use]
     pub fn into_delta(self) -> Delta<S> {
         if self.held.len() < 2 {
             return self.to_delta();
@@ -273,6 +280,7 @@ impl<S: DotStore> Causal<S> {
     /// Returns the live entries under the given dots, as a delta that creates only the dots of these entries.
     ///
     /// Costs time in the dots found, plus one step per 256 dots that the given runs cover.
+    #[must_use]
     pub fn restrict(&self, dots: &DotSet) -> Delta<S> {
         let Indexed { store, live } = &self.held;
         Delta::copied(store, live.seed(), |visit| live.among(dots, |dots, place| visit(dots, place)))

@@ -31,7 +31,6 @@ use crate::state::store::DotStore;
 /// **Cost.** A delta takes space for the change alone, in memory and in bytes. What several of its entries share, such
 /// as a long key, is stored once. Merging a delta into a state or into a group of deltas costs time in the size of the
 /// delta, not of the state or the group.
-#[must_use = "a delta has to be sent to the other replicas"]
 #[derive(Clone)]
 pub struct Delta<S: DotStore> {
     pub(crate) entries: Entries<S>,
@@ -41,6 +40,7 @@ pub struct Delta<S: DotStore> {
 
 impl<S: DotStore> Delta<S> {
     /// Makes an empty delta.
+    #[must_use]
     pub fn new() -> Self {
         Self::with_seed(0)
     }
@@ -51,6 +51,7 @@ impl<S: DotStore> Delta<S> {
     }
 
     /// Makes a delta without entries. It creates the dots `own`, without a live entry, and retires the dots `retired`.
+    #[must_use]
     pub fn retiring(own: DotSet, retired: DotSet) -> Self {
         let retired = retired.difference(&own);
         Self { entries: Entries::new(), own, retired }

@@ -37,7 +37,8 @@ hints! {
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is changed only inside an edit",
         label = "not inside an edit",
-        note = "with a `Causal` state and `let mut writer = Writer::new(id)`, write `let (delta, _) = state.edit(&mut writer, |data| ...)`; on a node, `node.edit(|data| ...)`",
+        note = "with `let mut writer = Writer::random()`, an `OrSet` from `new()` has `insert(&mut writer, x)` and `remove(&mut writer, &x)`, and an `MvRegister` `write(&mut writer, x)`",
+        note = "for any other edit of a `Causal` state, write `let (delta, _) = state.edit(&mut writer, |data| ...)`; on a node, `node.edit(|data| ...)`",
         note = "there, a set has `insert(x)` and `remove(&x)`, a register `write(x)`, a counter `add(1)`, a flag `enable()`, and a map of CRDTs `entry(key)`"
     )]
     CallThisInsideEdit {
@@ -105,7 +106,7 @@ hints! {
     #[diagnostic::on_unimplemented(
         message = "`{Self}` counts for a replica, with `increment`",
         label = "no such method",
-        note = "write `clock.increment(id)`, `counter.increment(id, 1)?` or `counter.decrement(id, 1)?`, where `id` is a `ReplicaId`"
+        note = "with `let mut me = Writer::random()`, write `clock.increment(&mut me)`, `counter.increment(&mut me, 1)?` or `counter.decrement(&mut me, 1)?`"
     )]
     UseIncrementOrDecrement {
         [] VersionVector: inc tick;
@@ -115,11 +116,11 @@ hints! {
 
     #[diagnostic::on_unimplemented(
         message = "a write to `{Self}` needs a time and a writer",
-        label = "no such method outside an edit",
-        note = "write `register.write_alone(clock.tick(now_ms), id, value)` with a `HybridClock`; inside an edit, `register.write(stamp, value)`"
+        label = "no such method",
+        note = "write `register.write(&mut writer, Timestamp::now(), value)`; inside an edit, `register.write(stamp, value)`"
     )]
-    UseWriteAlone {
-        [T: Element] LwwRegister<T>: write set update;
+    UseWrite {
+        [T: Element] LwwRegister<T>: set update;
     }
 
     #[diagnostic::on_unimplemented(

@@ -46,3 +46,4 @@ mod unknown_fields;
 mod values;
 mod versions;
 mod whole;
+mod writers;

@@ -32,10 +32,10 @@ fn new_makes_a_state_that_can_be_edited_and_merged() {
 #[test]
 fn methods_of_a_users_own_trait_are_still_found() {
     trait Direct {
-        fn insert(&mut self, element: u8) -> usize;
+        fn add(&mut self, element: u8) -> usize;
     }
     impl Direct for Causal<OrSet<u8>> {
-        fn insert(&mut self, element: u8) -> usize {
+        fn add(&mut self, element: u8) -> usize {
             self.edit(&mut Writer::new(IDS[0]), |set| set.insert(element)).0.entry_count()
         }
     }
@@ -47,5 +47,5 @@ fn methods_of_a_users_own_trait_are_still_found() {
             self.value()
         }
     }
-    assert_eq!((OrSet::new().insert(7), GCounter::new().read()), (1, 0));
+    assert_eq!((OrSet::new().add(7), GCounter::new().read()), (1, 0));
 }

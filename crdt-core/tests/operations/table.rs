@@ -59,7 +59,7 @@ pub(super) enum Work {
     TypedAll(fn(u64) -> Call),
 }
 
-/// Constructors, what the macros for structs use, and the methods of a view or a whole state, which belong to no one data type.
+/// Constructors, what the macros for structs use, short forms of edits, and the methods of a view or a whole state, which belong to no one data type.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
     ["new", "kind", "add_columns", "add_field", "read_field", "packed_id", "place_of"].contains(&name)
         || [
@@ -71,6 +71,7 @@ pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
             "convert",
             "counter/rights",
             "map/marked",
+            "one_call",
         ]
         .iter()
         .any(|other| module == Path::new(other))

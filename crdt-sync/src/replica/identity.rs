@@ -184,7 +184,7 @@ pub(super) fn is_copied(loaded: &Loaded) -> bool {
 /// Chooses the writer for a store that is opened: the one who wrote before, if it is certain that nobody else does, and
 /// otherwise a fresh one. Where a peer may make it certain later, it also returns the former id.
 fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Option<FormerId>) {
-    let Some(meta) = &loaded.meta else { return (Writer::new(fresh), None) };
+    let Some(meta) = &loaded.meta else { return (Writer::resume(fresh, 0), None) };
     if faulty!(config, UsedIsForgotten) {
         return (Writer::resume(meta.replica, loaded.received.last(meta.replica)), None);
     }
@@ -200,7 +200,7 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     let given_back =
         config.role == Role::Tab && meta.lent.iter().any(|(id, last)| *id == meta.replica && last.is_some());
     if copied || retired || given_back {
-        return (Writer::new(fresh), None);
+        return (Writer::resume(fresh, 0), None);
     }
 
     let last = meta.last.max(loaded.received.last(meta.replica));
@@ -232,5 +232,5 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
         let witnesses = meta.acked.iter().map(|(replica, _)| *replica).collect();
         former = Some(FormerId { replica: meta.replica, last, witnesses, since: Vec::new(), met: Vec::new() });
     }
-    (Writer::new(fresh), former)
+    (Writer::resume(fresh, 0), former)
 }

@@ -1,5 +1,4 @@
-// says: OrSet<u64>>` is changed only inside an edit
-// says: write `let (delta, _) = state.edit(&mut writer, |data| ...)`
+// says: argument #1 of type `&mut Writer` is missing
 use crdt_core::{Causal, OrSet};
 
 fn main() {

@@ -13,12 +13,14 @@
 // says: MvRegister<u8>>` is changed only inside an edit
 // says: Counter>>` is changed only inside an edit
 // says: LwwRegister<u8>` needs a time and a writer
-// says: write `register.write_alone(clock.tick(now_ms), id, value)`
+// says: write `register.write(&mut writer, Timestamp::now(), value)`
+// says: an `OrSet` from `new()` has `insert(&mut writer, x)`
+// says: write `let (delta, _) = state.edit(&mut writer, |data| ...)`
 // says: hints::CallThisInsideEdit
 use crdt_core::textbook::*;
 
 fn through_a_reference(set: &mut Causal<OrSet<u8>>) {
-    set.insert(1);
+    set.add(1);
 }
 
 fn main() {
@@ -30,7 +32,7 @@ fn main() {
     GCounter::new().read();
     OrSet::<u8>::default().merge(OrSet::<u8>::default());
     OrSet::<u8>::new().add(1);
-    MvRegister::<u8>::new().write(1);
+    MvRegister::<u8>::new().set(1);
     MvRegister::<u8>::new().read();
     OrMap::<u8, Counter>::new().update(1, |count| count);
     LwwRegister::<u8>::new().set(1);

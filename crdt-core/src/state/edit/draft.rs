@@ -47,9 +47,11 @@ pub struct Draft<S: DotStore> {
 
 impl<S: DotStore> Draft<S> {
     /// Begins a draft on this state.
-    pub fn new(state: Causal<S>, writer: Writer) -> Self {
+    pub fn new(state: Causal<S>, mut writer: Writer) -> Self {
+        writer.turn_to(&state.seen);
+        writer.keep_id();
         let delta = Delta::with_seed(state.held.live.seed());
-        Self { started_at: writer.last(), state, writer, delta, taken: Entries::new(), refused: None }
+        Self { started_at: writer.counter(), state, writer, delta, taken: Entries::new(), refused: None }
     }
 
     /// Returns the data with all steps so far.
@@ -95,7 +97,7 @@ impl<S: DotStore> Draft<S> {
         f: impl FnOnce(&mut S::Cursor<'_>) -> R,
     ) -> Result<(R, bool), EditError> {
         // A write takes a dot, and a removal leaves fewer live ones.
-        let progress = |draft: &Self| (draft.writer.last(), draft.state.live_len());
+        let progress = |draft: &Self| (draft.writer.counter(), draft.state.live_len());
         let before = progress(self);
 
         let mut transaction = self.resume();
@@ -141,7 +143,7 @@ impl<S: DotStore> Draft<S> {
             held.take_out_run(dots);
         }
 
-        if let Some(last) = Dot::new(self.writer.id(), delta.own.last(self.writer.id())) {
+        if let Some(last) = Dot::new(self.writer.replica(), delta.own.last(self.writer.replica())) {
             self.writer.issue_up_to(last);
         }
         self.delta = delta;

@@ -49,9 +49,9 @@ impl<S: DotStore> Causal<S> {
     /// That must be the latest change of the state that is not rolled back, and nobody else may have seen it.
     #[doc(hidden)]
     pub fn roll_back(&mut self, writer: &mut Writer, mut delta: Delta<S>, rollback: Rollback<S>) {
-        self.seen.subtract(&delta.own);
-
+        // The writer has to choose its id while the state still has the edit.
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
+        transaction.state.seen.subtract(&transaction.delta.own);
         transaction.started_at = rollback.started_at;
         transaction.taken = Some(rollback.taken);
         transaction.replaced = rollback.replaced;

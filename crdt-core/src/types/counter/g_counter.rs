@@ -1,6 +1,7 @@
 //! The grow-only counter.
 
 use super::totals::{Part, Totals, is_totals};
+use crate::clock::writer::Author;
 use crate::collections::small::{Large, large};
 use crate::state::query::Undoing;
 use crate::{Edit, EditError, ReplicaId};
@@ -15,12 +16,12 @@ use crate::{Edit, EditError, ReplicaId};
 /// | increment 3 ∥ increment 4 | 7 more |
 ///
 /// ```
-/// use crdt_core::{GCounter, Merge, ReplicaId};
+/// use crdt_core::{GCounter, Merge, Writer};
 ///
-/// let [phone, laptop] = [1, 2].map(ReplicaId::from_u128);
+/// let (mut phone, mut laptop) = (Writer::random(), Writer::random());
 /// let (mut a, mut b) = (GCounter::new(), GCounter::new());
-/// let delta = a.increment(phone, 3)?;
-/// b.increment(laptop, 4)?;
+/// let delta = a.increment(&mut phone, 3)?;
+/// b.increment(&mut laptop, 4)?;
 /// b.merge(&delta);
 /// b.merge(delta);                                                    // merging it twice changes nothing
 /// a.merge(b);
@@ -59,18 +60,21 @@ impl GCounter {
         self.totals.amount(replica, Part::Up)
     }
 
-    /// Adds `amount` on behalf of a replica, on a counter outside a [`Causal`](crate::Causal). Returns the delta to
+    /// Adds `amount` on behalf of an author, on a counter outside a [`Causal`](crate::Causal). Returns the delta to
     /// send. An amount of 0 changes nothing.
     ///
     /// # Errors
     /// [`EditError::Overflow`] if the replica's total would no longer fit in a `u64`. Nothing changes.
     #[inline]
-    pub fn increment(&mut self, replica: ReplicaId, amount: u64) -> Result<Self, EditError> {
+    pub fn increment(&mut self, mut author: impl Author, amount: u64) -> Result<Self, EditError> {
         if amount == 0 {
             return Ok(Self::new());
         }
+        let replica = author.id_for(|| self.totals.each().map(|(id, _)| id), |id| [self.totals.of(id), 0]);
         let total = self.totals.change_alone(replica, |total| total.checked_add(amount).inspect(|sum| *total = *sum));
-        Ok(Self { totals: large(Totals::single(replica, total.ok_or(EditError::Overflow)?)) })
+        let total = total.ok_or(EditError::Overflow)?;
+        author.counted([total, 0]);
+        Ok(Self { totals: large(Totals::single(replica, total)) })
     }
 }
 

@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use super::totals::{Part, Total, Totals, is_totals};
 use crate::clock::dot_set::DotSet;
+use crate::clock::writer::Author;
 use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::collections::small::{Large, large};
 use crate::state::query;
@@ -18,12 +19,12 @@ use crate::{Edit, EditError, ReplicaId};
 /// | increment 3 ∥ decrement 4 | 1 less |
 ///
 /// ```
-/// use crdt_core::{Merge, PnCounter, ReplicaId};
+/// use crdt_core::{Merge, PnCounter, Writer};
 ///
-/// let [phone, laptop] = [1, 2].map(ReplicaId::from_u128);
+/// let (mut phone, mut laptop) = (Writer::random(), Writer::random());
 /// let (mut a, mut b) = (PnCounter::new(), PnCounter::new());
-/// let up = a.increment(phone, 3)?;
-/// let down = b.decrement(laptop, 4)?;
+/// let up = a.increment(&mut phone, 3)?;
+/// let down = b.decrement(&mut laptop, 4)?;
 /// a.merge(down);
 /// b.merge(up);
 /// assert_eq!((a.value(), b.value()), (-1, -1));
@@ -51,6 +52,10 @@ pub struct UpDown {
 }
 
 impl UpDown {
+    fn both(self) -> [u64; 2] {
+        [self.up, self.down]
+    }
+
     fn checked_add(self, up: u64, down: u64) -> Result<Self, EditError> {
         let up = self.up.checked_add(up).ok_or(EditError::Overflow)?;
         let down = self.down.checked_add(down).ok_or(EditError::Overflow)?;
@@ -110,38 +115,42 @@ impl PnCounter {
         *self.totals.sum()
     }
 
-    /// Adds `amount` on behalf of a replica, on a counter outside a [`Causal`](crate::Causal). Returns the delta to
+    /// Adds `amount` on behalf of an author, on a counter outside a [`Causal`](crate::Causal). Returns the delta to
     /// send. An amount of 0 changes nothing.
     ///
     /// # Errors
     /// [`EditError::Overflow`] if the replica's total would no longer fit in a `u64`. Nothing changes.
     #[inline]
-    pub fn increment(&mut self, replica: ReplicaId, amount: u64) -> Result<Self, EditError> {
-        self.add_alone(replica, amount, 0)
+    pub fn increment(&mut self, author: impl Author, amount: u64) -> Result<Self, EditError> {
+        self.add_alone(author, amount, 0)
     }
 
-    /// Subtracts `amount` on behalf of a replica, on a counter outside a [`Causal`](crate::Causal). Returns the delta
+    /// Subtracts `amount` on behalf of an author, on a counter outside a [`Causal`](crate::Causal). Returns the delta
     /// to send. An amount of 0 changes nothing.
     ///
     /// # Errors
     /// [`EditError::Overflow`] if the replica's total would no longer fit in a `u64`. Nothing changes.
     #[inline]
-    pub fn decrement(&mut self, replica: ReplicaId, amount: u64) -> Result<Self, EditError> {
-        self.add_alone(replica, 0, amount)
+    pub fn decrement(&mut self, author: impl Author, amount: u64) -> Result<Self, EditError> {
+        self.add_alone(author, 0, amount)
     }
 
     /// Raises a replica's totals of increments and decrements in a counter outside a `Causal`, and returns the delta.
     /// Fails, and changes nothing, if a total overflows.
     #[inline]
-    fn add_alone(&mut self, replica: ReplicaId, up: u64, down: u64) -> Result<Self, EditError> {
+    fn add_alone(&mut self, mut author: impl Author, up: u64, down: u64) -> Result<Self, EditError> {
         if (up, down) == (0, 0) {
             return Ok(Self::new());
         }
 
+        let replica = author.id_for(|| self.totals.each().map(|(id, _)| id), |id| self.totals.of(id).both());
+
         // `change_alone` lends the totals of the replica, and updates the cached value. The closure stores the new
         // totals only if neither overflows. The delta is a counter with just these totals.
-        let total = self.totals.change_alone(replica, |total| total.checked_add(up, down).inspect(|sum| *total = *sum));
-        Ok(Self { totals: large(Totals::single(replica, total?)) })
+        let total =
+            self.totals.change_alone(replica, |total| total.checked_add(up, down).inspect(|sum| *total = *sum))?;
+        author.counted(total.both());
+        Ok(Self { totals: large(Totals::single(replica, total)) })
     }
 }
 

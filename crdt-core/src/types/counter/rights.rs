@@ -96,12 +96,14 @@ impl<S: DotStore> Causal<S> {
         let mut delta = Delta::with_seed(self.held.live.seed());
         let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
 
+        writer.turn_to(&self.seen);
+
         // Reuse the entry for its path, and put the new row into it.
         let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
-        *row = next_row(counter, writer.id())?;
+        *row = next_row(counter, writer.replica())?;
 
         // Add the amounts that the row has to repeat, and find the writer's old rows that it replaces.
-        let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
+        let Some(replaced) = counter.complete(writer.replica(), row) else { return Ok(delta) };
 
         // The transaction is undoable: unless it is committed, dropping it rolls the edit back.
         let mut transaction = Transaction::new(self, writer, &mut delta, true);

@@ -269,7 +269,7 @@ impl<S: Model> Replica<S> {
         self.identity.note_borrowed(replica);
         let last = next.saturating_sub(1);
         if last == 0 && self.state.seen().last(replica) == 0 {
-            self.identity.switch_to(self.journal.received(), Writer::new(replica));
+            self.identity.switch_to(self.journal.received(), Writer::resume(replica, 0));
             self.with_rescue(Rescue::follow_fresh_writer);
         } else {
             self.identity.switch_to(self.journal.received(), Writer::resume(replica, last));

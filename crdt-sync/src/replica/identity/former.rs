@@ -142,7 +142,7 @@ impl Identity {
 
         // `switch_to` clears the former id, so take it out first and put it back.
         let stood_as = self.stand_anew(config);
-        self.switch_to(received, Writer::new(fresh));
+        self.switch_to(received, Writer::resume(fresh, 0));
         self.former = stood_as;
         self.frozen = false;
     }
