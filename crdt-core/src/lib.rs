@@ -162,7 +162,7 @@ pub mod undo {
 
 /// The elements of sets, the values of registers and the keys of maps; see also [`Value`].
 pub mod values {
-    pub use crate::value::{Element, Fields, Float, Unreadable};
+    pub use crate::value::{Element, Fields, Float, IntoElement, Unreadable};
 }
 
 // The names that the first page shows.

@@ -2,6 +2,7 @@
 
 mod address;
 pub(crate) mod convert;
+mod into;
 #[cfg(feature = "serde")]
 pub(crate) mod number;
 mod unreadable;
@@ -21,6 +22,7 @@ use crate::codec::{
 
 mod fields;
 pub use fields::Fields;
+pub use into::IntoElement;
 pub use unreadable::Unreadable;
 
 /// A plain value whose type is known only at run time. [`Document`](crate::Document), browsers and relays work with

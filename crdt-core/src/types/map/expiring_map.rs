@@ -30,7 +30,7 @@ use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
 use crate::types::apply::element;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Edit, EditError, Timestamp, Value};
 
 /// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Touching a key extends its
@@ -242,8 +242,8 @@ fn deadline_after(now: Timestamp, ttl: Duration) -> u64 {
 impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
     /// Returns a cursor to edit the value under a key, which keeps its deadline. If the key is missing or has expired, this
     /// is `insert`.
-    pub fn entry(&mut self, key: impl Into<K>, now: Timestamp, ttl: Duration) -> V::Cursor<'_> {
-        let key = key.into();
+    pub fn entry(&mut self, key: impl IntoElement<K>, now: Timestamp, ttl: Duration) -> V::Cursor<'_> {
+        let key = key.into_element();
         match self.view().and_then(|map| map.unexpired(&key, now)).map(|(_, dated)| dated.deadline_ms()) {
             Some(deadline_ms) => self.value_until(key, deadline_ms).into(),
             None => self.insert(key, now, ttl),
@@ -252,8 +252,8 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
 
     /// Removes what is under a key, and returns a cursor to an empty value that expires after `ttl`. The first edit of the
     /// value adds the key.
-    pub fn insert(&mut self, key: impl Into<K>, now: Timestamp, ttl: Duration) -> V::Cursor<'_> {
-        let key = key.into();
+    pub fn insert(&mut self, key: impl IntoElement<K>, now: Timestamp, ttl: Duration) -> V::Cursor<'_> {
+        let key = key.into_element();
         self.dated(key.clone()).retire_all();
         self.value_until(key, deadline_after(now, ttl)).into()
     }

@@ -18,7 +18,7 @@ use crate::state::rows::RowReader;
 use crate::state::store::DotStore;
 use crate::types::counter::{BoundedCounter, Rights};
 use crate::types::twins::Twins;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Edit, Timestamp};
 
 /// A map whose keys cannot be removed, so that its values may be of any data type: also counters that never fall below
@@ -152,8 +152,8 @@ impl<K: Element, V: DotStore> GMap<K, V> {
 
 impl<K: Element, V: DotStore> Edit<'_, GMap<K, V>> {
     /// Returns a cursor to edit the value under a key. If the key is missing, the first edit of its value adds it.
-    pub fn at(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
-        V::Cursor::from(self.inside(key.into(), |map, key| map.get(key), |key, entry| (key.clone(), entry)))
+    pub fn at(&mut self, key: impl IntoElement<K>) -> V::Cursor<'_> {
+        V::Cursor::from(self.inside(key.into_element(), |map, key| map.get(key), |key, entry| (key.clone(), entry)))
     }
 
     /// Returns the current value under a key.

@@ -19,7 +19,7 @@ use crate::state::query::{Hidden, Undoing};
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
 use crate::types::siblings;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Edit, Timestamp};
 
 /// A map in which the last write wins, separately for each key. Removing a key counts as a write.
@@ -154,13 +154,13 @@ impl<K: Element, T: Element> LwwMap<K, T> {
 impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
     /// Writes a value under a key. It replaces all writes to this key that this replica has seen. Take `stamp` from a
     /// [`HybridClock`](crate::HybridClock).
-    pub fn insert(&mut self, stamp: Timestamp, key: impl Into<K>, value: impl Into<T>) {
-        self.write(stamp, key.into(), Some(value.into()));
+    pub fn insert(&mut self, stamp: Timestamp, key: impl IntoElement<K>, value: impl IntoElement<T>) {
+        self.write(stamp, key.into_element(), Some(value.into_element()));
     }
 
     /// Removes a key. This competes with concurrent writes by its timestamp, even if the key has no value here.
-    pub fn remove(&mut self, stamp: Timestamp, key: impl Into<K>) {
-        self.write(stamp, key.into(), None);
+    pub fn remove(&mut self, stamp: Timestamp, key: impl IntoElement<K>) {
+        self.write(stamp, key.into_element(), None);
     }
 
     fn write(&mut self, stamp: Timestamp, key: K, value: Option<T>) {

@@ -17,7 +17,7 @@ use crate::Edit;
 use crate::collections::slab::SlotId;
 use crate::state::edit::dots_of;
 use crate::state::store::{DotStore, Removable};
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 
 /// A map whose values are data types, such as structs, texts, counters or other maps.
 ///
@@ -140,20 +140,20 @@ impl<K: Element, V: Removable> OrMap<K, V> {
 impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
     /// Returns a cursor to edit the value under a key. If the key is missing, it is created with an empty struct, text or
     /// container. The key of any other value appears with its first edit.
-    pub fn entry(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
-        V::Cursor::from(self.value(key.into()))
+    pub fn entry(&mut self, key: impl IntoElement<K>) -> V::Cursor<'_> {
+        V::Cursor::from(self.value(key.into_element()))
     }
 
     /// Returns a cursor to edit the value under a key, or `None` if the key is missing.
-    pub fn at(&mut self, key: impl Into<K>) -> Option<V::Cursor<'_>> {
-        let key = key.into();
+    pub fn at(&mut self, key: impl IntoElement<K>) -> Option<V::Cursor<'_>> {
+        let key = key.into_element();
         self.get(&key)?;
         Some(self.entry(key))
     }
 
     /// Puts a new, empty value under a key, in place of the one that is there. Returns a cursor to fill it.
-    pub fn insert(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
-        let key = key.into();
+    pub fn insert(&mut self, key: impl IntoElement<K>) -> V::Cursor<'_> {
+        let key = key.into_element();
         self.remove(&key);
         if OrMap::<K, V>::HAS_MARKS {
             self.create_key(&key, V::KIND);

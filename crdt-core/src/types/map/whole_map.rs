@@ -22,7 +22,7 @@ use crate::state::rows::{RowReader, Rows, Times};
 use crate::state::store::{DotStore, Removable};
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Edit, List};
 
 /// A map for data that was stored with this type. Use an [`OrMap`](crate::OrMap) for new fields.
@@ -142,8 +142,8 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
 
 impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     /// Puts a new, empty value under a key, in place of the one that is there. Returns a cursor to fill it.
-    pub fn insert(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
-        let key = key.into();
+    pub fn insert(&mut self, key: impl IntoElement<K>) -> V::Cursor<'_> {
+        let key = key.into_element();
         self.sweep(WholeMap::add_remains);
         self.retire_unfit(|| Some(crate::data::change::Step::Key(key.to_value())), false);
         let name = self.values(key.clone()).overwrite_value();
@@ -151,15 +151,15 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     }
 
     /// Returns a cursor to edit the value under a key, or `None` if the key is missing.
-    pub fn at(&mut self, key: impl Into<K>) -> Option<V::Cursor<'_>> {
-        let key = key.into();
+    pub fn at(&mut self, key: impl IntoElement<K>) -> Option<V::Cursor<'_>> {
+        let key = key.into_element();
         let name = self.view()?.keys.get(&key)?.name_of_value()?;
         Some(self.value(key, name))
     }
 
     /// Removes a key. Returns whether it was there.
-    pub fn remove(&mut self, key: impl Into<K>) -> bool {
-        let key = key.into();
+    pub fn remove(&mut self, key: impl IntoElement<K>) -> bool {
+        let key = key.into_element();
         let is_there = self.view().is_some_and(|map| map.contains_key(&key));
         if is_there {
             self.sweep(WholeMap::add_remains);

@@ -15,7 +15,7 @@ use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
 use crate::types::siblings::{self, Siblings as Entries};
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 
 /// A register that keeps all concurrent writes, so that a person or a program can decide between them.
 ///
@@ -117,9 +117,9 @@ impl<T: Element> MvRegister<T> {
 
 impl<T: Element> Edit<'_, MvRegister<T>> {
     /// Writes a value, which replaces all values that this replica has seen.
-    pub fn write(&mut self, value: impl Into<T>) {
+    pub fn write(&mut self, value: impl IntoElement<T>) {
         let observed = self.view().map_or_default(|register| register.siblings.dots());
-        self.put(value.into());
+        self.put(value.into_element());
         self.retire_unfit(|| None, true);
         for dot in &observed {
             self.retire_overwritten(*dot);
@@ -128,10 +128,10 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
 
     /// Writes a value that replaces only the values with the given dots. Other values stay beside it. Use this for a
     /// caller that read the register earlier or on another machine.
-    pub fn write_over(&mut self, dots: &DotSet, value: impl Into<T>) {
+    pub fn write_over(&mut self, dots: &DotSet, value: impl IntoElement<T>) {
         let mut observed = self.view().map_or_default(|register| register.siblings.dots());
         observed.retain(|dot| dots.contains(*dot));
-        self.put(value.into());
+        self.put(value.into_element());
         for dot in &observed {
             self.retire_here(*dot);
         }

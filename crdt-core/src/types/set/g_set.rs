@@ -16,7 +16,7 @@ use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::bytes::{Form, read, write};
 use crate::state::store::DotStore;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Edit, Merge};
 
 /// A set from which nothing is ever removed.
@@ -90,8 +90,8 @@ impl<T: Element> GSet<T> {
     /// # Panics
     /// If the element is too long or nested too deeply ([`EditError::TooLarge`](crate::EditError::TooLarge)), or does not
     /// [read back](crate::EditError::Unreadable).
-    pub fn insert(&mut self, element: impl Into<T>) -> Self {
-        let element = element.into();
+    pub fn insert(&mut self, element: impl IntoElement<T>) -> Self {
+        let element = element.into_element();
         assert!(element.weigh(DEPTH_MAX - 1).is_some(), "{}", crate::EditError::TooLarge);
         if let Err(unreadable) = element.check_readable(false) {
             panic!("{}", crate::EditError::from(unreadable));
@@ -145,8 +145,8 @@ impl<T: Element> Merge for GSet<T> {
 
 impl<T: Element> Edit<'_, GSet<T>> {
     /// Inserts an element. Returns false, and writes nothing, if it was in the set already.
-    pub fn insert(&mut self, element: impl Into<T>) -> bool {
-        let element = element.into();
+    pub fn insert(&mut self, element: impl IntoElement<T>) -> bool {
+        let element = element.into_element();
         let new = !self.view().is_some_and(|set| set.contains(&element));
         if new {
             self.put(element);

@@ -19,7 +19,7 @@ use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 
 /// A set in which insert wins over a concurrent remove (the observed-remove set).
 ///
@@ -177,8 +177,8 @@ impl<T: Element> OrSet<T> {
 impl<T: Element> Edit<'_, OrSet<T>> {
     /// Inserts an element. Returns true if it was missing. This wins over every concurrent removal, even if the element
     /// was in the set already.
-    pub fn insert(&mut self, element: impl Into<T>) -> bool {
-        let element = element.into();
+    pub fn insert(&mut self, element: impl IntoElement<T>) -> bool {
+        let element = element.into_element();
         let observed = self.view().map_or_default(|set| set.dots_of(&element));
         self.put(element);
         for dot in &observed {

@@ -18,7 +18,7 @@ use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Undoing;
 use crate::state::store::DotStore;
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 
 /// A set in which remove wins over a concurrent insert. Use it for what must not come back by accident, such as access
 /// rights.
@@ -120,13 +120,13 @@ fn inserts(calls: &Ordered<(Dot, bool)>, dot: Dot) -> bool {
 
 impl<T: Element> Edit<'_, RwSet<T>> {
     /// Inserts an element. A concurrent removal wins over this.
-    pub fn insert(&mut self, element: impl Into<T>) {
-        self.call(element.into(), true);
+    pub fn insert(&mut self, element: impl IntoElement<T>) {
+        self.call(element.into_element(), true);
     }
 
     /// Removes an element. This wins over every concurrent insert, even if the element is not in the set.
-    pub fn remove(&mut self, element: impl Into<T>) {
-        self.call(element.into(), false);
+    pub fn remove(&mut self, element: impl IntoElement<T>) {
+        self.call(element.into_element(), false);
     }
 
     fn call(&mut self, element: T, insert: bool) {
