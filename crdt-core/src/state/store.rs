@@ -302,6 +302,8 @@ macro_rules! store_around {
         type Entry = <$inner as $crate::dot_store::DotStore>::Entry;
         type Place = <$inner as $crate::dot_store::DotStore>::Place;
 
+        const CHECKS_SPELLING: bool = <$inner as $crate::dot_store::DotStore>::CHECKS_SPELLING;
+
         fn with_seed(seed: u64) -> Self {
             Self { $field: <$inner as $crate::dot_store::DotStore>::with_seed(seed) }
         }

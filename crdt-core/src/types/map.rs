@@ -3,6 +3,7 @@
 mod bare_map;
 mod expiring_map;
 mod grow_map;
+mod key_order;
 mod lww_map;
 pub(crate) mod marked;
 pub(crate) mod or_map;

@@ -6,6 +6,7 @@ mod document;
 mod edge_states;
 pub(crate) mod frame;
 mod large;
+mod nested;
 mod numbers;
 mod short_strings;
 mod structure;

@@ -116,7 +116,7 @@ impl Token {
     /// The bytes of the token. Equal tokens have equal bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let ids = Ids::ascending(self.dots().runs().map(|(replica, ..)| replica));
+        let ids = self.ids();
         let mut to = Encoder::new(&ids);
         let same = self.reads == self.writes;
         to.byte(VERSION | if same { SAME } else { 0 });
@@ -144,13 +144,11 @@ impl Token {
         if bytes.len() > 16 && (VERSION + 1..16).contains(&(bytes[0] & !SAME)) {
             return Err(TokenError::Newer(bytes[0] & !SAME));
         }
-        let token = Self::read(bytes).ok_or(TokenError::Format)?;
-        // Each token has one spelling.
-        if token.encode() == bytes { Ok(token) } else { Err(TokenError::Format) }
+        Self::read(bytes).ok_or(TokenError::Format)
     }
 
     /// Parses the bytes that `encode` writes: the version, the scope, a table of ids, the reads, and the writes unless
-    /// they are the same. Returns `None` if they are malformed, or a set has more than one dot of a replica.
+    /// they are the same. Returns `None` for all other bytes, so that each token has one spelling.
     fn read(bytes: &[u8]) -> Option<Self> {
         let no_ids = Ids::default();
         let mut head = Decoder::new(bytes, &no_ids);
@@ -171,8 +169,17 @@ impl Token {
         let mut from = Decoder::within(bytes, head.position(), &ids, DecodeLimits::of_len(bytes.len()));
         let reads = from.few_dots().ok()?;
         let writes = if first & SAME == 0 { from.few_dots().ok()? } else { reads.clone() };
-        let is_canonical = from.remaining() == 0 && reads == tops(&reads) && writes == tops(&writes);
-        is_canonical.then_some(Self { scope, reads, writes })
+        let are_tops = reads == tops(&reads) && writes == tops(&writes);
+        let is_flag_right = (first & SAME != 0) == (reads == writes);
+
+        let token = Self { scope, reads, writes };
+        let has_its_ids = token.ids().as_slice() == ids.as_slice();
+        (from.remaining() == 0 && are_tops && is_flag_right && has_its_ids).then_some(token)
+    }
+
+    /// The table of ids in its bytes.
+    fn ids(&self) -> Ids {
+        Ids::ascending(self.dots().runs().map(|(replica, ..)| replica))
     }
 }
 

@@ -258,6 +258,7 @@ impl DotStore for Counter {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Counter;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -347,6 +348,7 @@ impl DotStore for Counter {
         let stretches = from.dot_runs(count, ENTRIES_PER_BYTE)?;
         let mut stores = Vec::new();
         let mut amount = 0;
+        let mut amount_before = None;
         let mut left = 0u64;
         for stretch in stretches {
             let mut store = Self::default();
@@ -357,6 +359,7 @@ impl DotStore for Counter {
                 while first <= last {
                     if left == 0 {
                         amount = from.zigzag()?;
+                        from.spelled(amount_before.replace(amount) != Some(amount))?;
                         left = from.varint()?.checked_add(1).ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
                     }
                     let run = Run { first, last: last.min(first.saturating_add(left - 1)), amount };

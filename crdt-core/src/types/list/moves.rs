@@ -25,9 +25,10 @@ impl Moves {
         self.items.is_empty()
     }
 
-    pub(super) fn insert(&mut self, item: SlotId, place: Point, dot: Dot, is_free: bool) {
-        self.places.insert((item, is_free, dot), place);
+    /// Records a move. Returns false if it replaces another move of that item with the same dot.
+    pub(super) fn insert(&mut self, item: SlotId, place: Point, dot: Dot, is_free: bool) -> bool {
         self.items.insert(place, item);
+        self.places.insert((item, is_free, dot), place).is_none()
     }
 
     pub(super) fn remove(&mut self, place: Point, dot: Dot) {

@@ -347,6 +347,7 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
     const HAS_DEADLINES: bool = true;
 
     fn find_expired(&self, now: Timestamp, keys_left: &mut usize, dots: &mut DotSet) {

@@ -6,6 +6,7 @@ use core::hash::Hash;
 
 use alloc::vec::Vec;
 
+use super::key_order;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
@@ -108,13 +109,16 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         self.iter().map(|(key, _)| key)
     }
 
-    /// Returns the keys and values in the order in which they are encoded.
-    pub(super) fn in_encoded_order(&self, to: &Encoder<'_>) -> Vec<(&K, &V)> {
-        let mut pairs = self.values.sorted();
-        if !K::ORDERED_AS_VALUES {
-            pairs.sort_by_cached_key(|(key, _)| to.value_of(*key));
+    /// Makes a map of `len` pairs. Returns `None` if a key is there twice.
+    fn of(pairs: impl Iterator<Item = (K, V)>, len: usize, seed: u64) -> Option<Self> {
+        let values = Keyed::of(pairs, len, seed)?;
+        let mut twins = Twins::default();
+        for (slot, (key, _)) in values.slots() {
+            if Twins::is_long(key) {
+                twins.insert(slot);
+            }
         }
-        pairs
+        Some(Self { values, twins })
     }
 
     /// Returns the slot of a key, and inserts the value that `make` returns if the key is new. A new long key is
@@ -179,6 +183,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::GMap;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
     const HAS_RED: bool = V::HAS_RED;
     const HAS_DEADLINES: bool = V::HAS_DEADLINES;
 
@@ -327,7 +332,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         let mut keys = Vec::new();
         let mut values = Vec::new();
         for store in stores {
-            let pairs = store.in_encoded_order(to);
+            let pairs = key_order::sorted(&store.values, to);
             to.varint(pairs.len() as u64);
             keys.extend(pairs.iter().map(|(key, _)| *key));
             values.extend(pairs.iter().map(|(_, value)| *value));
@@ -336,29 +341,18 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let seed = from.seed();
         let sizes = from.sizes(count)?;
-        let total = sizes.iter().sum();
-        let mut keys = from.column::<K>(total)?.into_iter();
+        let keys = key_order::read::<K>(&sizes, from)?;
+        let total = keys.len();
         if from.varint()? != total as u64 {
             return Err(from.error(DecodeErrorKind::OtherKind));
         }
 
-        let mut values = read_store::<V>(total, from)?.into_iter();
-        let mut stores = Vec::new();
+        let mut pairs = keys.into_iter().zip(read_store::<V>(total, from)?);
+        let mut stores = Vec::with_capacity(count);
         for size in sizes {
-            let mut store = Self::with_seed(seed);
-            for (key, value) in keys.by_ref().zip(values.by_ref()).take(size) {
-                let mut new = false;
-                store.slot_or(key, || {
-                    new = true;
-                    value
-                });
-                if !new {
-                    return Err(from.error(DecodeErrorKind::KeyTwice));
-                }
-            }
-            stores.push(store);
+            let store = Self::of(pairs.by_ref().take(size), size, from.seed());
+            stores.push(store.ok_or_else(|| from.error(DecodeErrorKind::KeyTwice))?);
         }
         Ok(stores)
     }

@@ -7,6 +7,7 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::key_order;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::keyed::Keyed;
@@ -188,6 +189,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::LwwMap;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -289,10 +291,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         let mut keys = Vec::new();
         let mut writes = Vec::new();
         for store in stores {
-            let mut pairs = store.writes.sorted();
-            if !K::ORDERED_AS_VALUES {
-                pairs.sort_by_cached_key(|(key, _)| to.value_of(*key));
-            }
+            let pairs = key_order::sorted(&store.writes, to);
             to.varint(pairs.len() as u64);
             for (key, of_key) in pairs {
                 keys.push(key);
@@ -314,7 +313,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         let seed = from.seed();
         let sizes = from.sizes(count)?;
         let total = sizes.iter().sum();
-        let mut keys = from.column::<K>(total)?.into_iter();
+        let mut keys = key_order::read::<K>(&sizes, from)?.into_iter();
         let dots = from.dots(total, ENTRIES_PER_BYTE, 1)?;
         let writes = siblings::total(&dots);
         let mut stamps = from.stamps(writes)?.into_iter();

@@ -210,6 +210,7 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
 
     crate::types::apply::plain_methods!();
 

@@ -108,6 +108,7 @@ pub fn read<'b>(count: usize, from: &mut Decoder<'b>, take: &mut TakeField<'_, '
             return Err(from.error(DecodeErrorKind::KeyTwice));
         }
         let present = if is_listed { read_listed(count, from)? } else { read_flagged(count, from)? };
+        from.spelled(!present.is_empty())?;
         from.deeper(|from| take(name, field.1, &present, from))?;
         last = Some(field);
     }

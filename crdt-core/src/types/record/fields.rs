@@ -205,6 +205,7 @@ macro_rules! fields {
                 type Cursor<'a> = Cursor<'a>;
 
                 const KIND: $crate::codec::Kind = $crate::codec::Kind::Record;
+                const CHECKS_SPELLING: bool = true $(&& <$store as $crate::dot_store::DotStore>::CHECKS_SPELLING)*;
                 const HAS_RED: bool = false $(|| <$store as $crate::dot_store::DotStore>::HAS_RED)*;
 
                 fn is_red(entry: &Entry) -> bool {

@@ -313,6 +313,8 @@ pub fn decode_field<F: DotStore>(
     let error = match F::decode_many(count, from) {
         Ok(fields) => {
             from.typing = start.typing;
+            // An absent field and an empty one are the same, and absence is how it is written.
+            from.spelled(!fields.iter().any(F::is_bottom))?;
             return Ok((fields, Vec::new()));
         }
         Err(error) => error,
@@ -353,6 +355,7 @@ fn sort_out(
     let mut originals = Vec::new();
     let mut seen = DotSet::with_seed(from.seed());
     for (at, node) in Node::decode_many(kind, count, from)?.iter().enumerate() {
+        from.spelled(!node.is_bottom())?;
         let mut runs = Vec::new();
         node.visit(&mut |dots, place| runs.push((dots, place)));
         for (dots, place) in runs {

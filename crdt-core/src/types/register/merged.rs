@@ -211,6 +211,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::MvRegister;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 

@@ -83,6 +83,11 @@ impl<'s> Listed<'s> {
     }
 }
 
+/// Returns the number of bytes with which both ids begin.
+fn shared_len(one: &str, other: &str) -> usize {
+    one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count()
+}
+
 /// Encodes rich texts in the format that this module describes. The texts, places and styles of all flows are each
 /// written together.
 pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
@@ -94,7 +99,7 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
         for (_, flow) in store.flows() {
             // The ids ascend, and those of one table share a long prefix.
             let id = flow.id.as_str();
-            let shared = id.bytes().zip(before.bytes()).take_while(|(one, other)| one == other).count();
+            let shared = shared_len(before, id);
             to.varint(shared as u64);
             to.bytes(&id.as_bytes()[shared..]);
             before = id;
@@ -149,13 +154,13 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
             store.at_mut(slot).text = text;
         }
 
-        let places = (parts & PLACES != 0).then(|| places.next()).flatten();
-        let mut previous_index = 0;
+        let mut places = Places::new((parts & PLACES != 0).then(|| places.next()).flatten());
         for dot in (parts & STYLES != 0).then(|| dots.next()).flatten().unwrap_or_default() {
-            let (style, names) = read_style(places.as_ref(), &mut previous_index, from)?;
+            let (style, names) = read_style(&mut places, from)?;
             store.journal.count(dot.into());
             store.put_style(slot, dot, Arc::new(style), &names);
         }
+        from.spelled(places.are_canonical())?;
 
         if store.at(slot).is_bottom() {
             return Err(from.error(DecodeErrorKind::NotCanonical));
@@ -174,13 +179,11 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
             // An id is the first `shared` bytes of the id before it, and then the `rest`.
             let shared = usize::try_from(from.varint()?).unwrap_or(usize::MAX);
             let rest = read_text(from)?;
-            let id = before
-                .as_ref()
-                .map_or("", FlowId::as_str)
-                .get(..shared)
-                .and_then(|start| FlowId::new(&[start, rest].concat()));
+            let id_before = before.as_ref().map_or("", FlowId::as_str);
+            let id = id_before.get(..shared).and_then(|start| FlowId::new(&[start, rest].concat()));
             let id =
                 id.filter(|id| before.as_ref() < Some(id)).ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+            from.spelled(shared == shared_len(id_before, id.as_str()))?;
 
             // The shared prefix takes memory but no bytes, so it counts against the decoder's limit.
             from.charge_copies(shared, 1)?;
@@ -202,18 +205,43 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
     Ok(flows)
 }
 
-fn read_style(
-    places: Option<&Sequence>,
-    before: &mut i64,
-    from: &mut Decoder<'_>,
-) -> Result<(Style, Vec<Name>), DecodeError> {
+/// The places that the styles of one flow name, while those are read.
+struct Places {
+    sequence: Option<Sequence>,
+    /// By index in the sequence.
+    is_named: Vec<bool>,
+    /// The index of the place that was named last.
+    index: i64,
+}
+
+impl Places {
+    fn new(sequence: Option<Sequence>) -> Self {
+        let len = sequence.as_ref().map_or(0, |sequence| sequence.len().len);
+        Self { sequence, is_named: alloc::vec![false; len], index: 0 }
+    }
+
+    /// Returns the place at this distance from the one before, if there is one.
+    fn advance(&mut self, distance: i64) -> Option<Name> {
+        self.index = self.index.saturating_add(distance);
+        let index = usize::try_from(self.index).ok()?;
+        *self.is_named.get_mut(index)? = true;
+        let sequence = self.sequence.as_ref()?;
+        Some(sequence.name(sequence.point_at(index)?))
+    }
+
+    /// Whether the sequence has just the places that were named. Restored text has none of its own.
+    fn are_canonical(&self) -> bool {
+        !self.is_named.contains(&false) && self.sequence.as_ref().is_none_or(|sequence| !sequence.has_restored)
+    }
+}
+
+fn read_style(places: &mut Places, from: &mut Decoder<'_>) -> Result<(Style, Vec<Name>), DecodeError> {
     let code = from.byte()?;
     let shape = *Shape::ALL.get(usize::from(code)).ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))?;
     let style = Style { shape, rank: from.varint()?, key: String::from(read_text(from)?), value: from.value()? };
     let mut names = Vec::new();
     for _ in 0..shape.places() {
-        *before = before.saturating_add(from.zigzag()?);
-        let name = places.and_then(|places| Some(places.name(places.point_at(usize::try_from(*before).ok()?)?)));
+        let name = places.advance(from.zigzag()?);
         names.push(name.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?);
     }
     Ok((style, names))

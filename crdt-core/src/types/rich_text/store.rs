@@ -100,6 +100,7 @@ impl DotStore for RichText {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::RichText;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 

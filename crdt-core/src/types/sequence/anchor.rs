@@ -130,10 +130,13 @@ impl Canonical for Anchor {
 
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         read(bytes, limits, checks_spelling, &[Form::Anchor], |_, from| {
+            from.spelled(from.ids().is_empty())?;
             let mut beside = None;
             if flag(from)? {
                 let only = columns::read(1, from)?.pop().filter(|only| only.len().len == 1);
                 let only = only.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+                // An anchor names a place, which restored text shares with its original.
+                from.spelled(!only.has_restored)?;
                 beside = only.points_from(0).next().map(|place| only.name(place));
             }
             let side = if flag(from)? { Side::After } else { Side::Before };

@@ -14,20 +14,37 @@
 //!
 //! In memory a branch is known by its handle, and in the bytes by its number among those that are written.
 
+use core::cmp::Ordering;
+
 use alloc::vec::Vec;
 
 use super::branch::{Branch, Hook, STEP, Side};
-use super::order::{Point, ROOT};
+use super::order::{Order, Point, ROOT};
 use super::rope::Span;
 use super::{DEPTH_MAX, Sequence};
 use crate::ReplicaId;
 use crate::clock::dot::{COUNTER_MAX, Dot};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::collections::nested::Nested as _;
+use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 
 /// The fewest bytes that a branch takes.
 pub(super) const BRANCH_BYTES_MIN: usize = 4;
+
+/// How the elements of a branch begin if they are one run, which does not start at index 0.
+pub(super) const ONE_RUN: u8 = 3;
+
+/// The writers of the branches that are written, ascending.
+pub(super) type Replicas = SmallVec<ReplicaId, 1>;
+
+/// Orders branches as they are numbered: by their heads. Two have one head only if two replicas write under one id.
+/// Their places tell them apart.
+fn compare_branches(order: &Order, one: u32, other: u32) -> Ordering {
+    let first = |branch| Point { branch, index: 0 };
+    let head = |handle| order.known(handle).head();
+    head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other)))
+}
 
 /// What is written of one sequence.
 struct Listed<'s> {
@@ -61,11 +78,7 @@ impl<'s> Listed<'s> {
 
         // Handles are mostly in the order of their heads already.
         handles.extend((0..order.handles() as u32).filter(|handle| numbers[*handle as usize] != 0));
-        // Two branches have one head only if two replicas write under one id. Their places tell them apart.
-        let first = |handle: &u32| Point { branch: *handle, index: 0 };
-        let head = |handle: &u32| order.known(*handle).head();
-        handles
-            .order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
+        handles.order_by(|one, other| compare_branches(order, *one, *other));
         for (handle, number) in handles.iter().zip(1..) {
             numbers[*handle as usize] = number;
         }
@@ -124,20 +137,36 @@ impl<'s> Listed<'s> {
 /// Writes the branches and the positions of the elements of some sequences, none of which is empty. The caller writes
 /// the content of the elements.
 pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
-    // Tell the caller that the next edit will likely repeat most of these bytes.
-    to.has_sequence = true;
     let listed: Vec<Listed<'_>> = sequences.iter().map(|sequence| Listed::of(sequence)).collect();
     // Not only those whose dots are written: a branch may hang on one that somebody else wrote.
     let mut replicas: Vec<ReplicaId> = listed.iter().through(Listed::heads).map(Dot::replica).collect();
     replicas.order();
     replicas.dedup();
-    to.varint(replicas.len() as u64);
-    for replica in replicas.iter() {
-        to.any_id(*replica);
-    }
+    write_replicas(&replicas, to);
     for listed in listed.iter() {
         listed.write(&replicas, to);
     }
+}
+
+/// Writes the list of replicas with which the bytes of sequences begin.
+pub(super) fn write_replicas(replicas: &[ReplicaId], to: &mut Encoder<'_>) {
+    // Tell the caller that the next edit will likely repeat most of these bytes.
+    to.has_sequence = true;
+    to.varint(replicas.len() as u64);
+    for replica in replicas {
+        to.any_id(*replica);
+    }
+}
+
+/// Reads what [`write_replicas`] wrote.
+pub(super) fn read_replicas(from: &mut Decoder<'_>) -> Result<Replicas, DecodeError> {
+    let mut replicas = Replicas::new();
+    for _ in 0..from.count(1)? {
+        let id = from.any_id()?;
+        from.spelled(replicas.last().is_none_or(|before| *before < id))?;
+        replicas.push(id);
+    }
+    Ok(replicas)
 }
 
 /// Writes a hook, which says where a branch hangs on the one above it: the index of an element, a side, and a rank
@@ -166,12 +195,18 @@ pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
     let mut rank = 0;
     if index_and_flags & 1 == 1 {
         let steps = from.zigzag()?;
-        let fraction = if steps & 1 == 1 { (from.varint()? << 24).reverse_bits() as i64 } else { 0 };
+        let mut fraction = 0;
+        if steps & 1 == 1 {
+            let backwards = from.varint()?;
+            from.spelled((1..STEP as u64).contains(&backwards))?;
+            fraction = (backwards << 24).reverse_bits() as i64;
+        }
         let whole = (steps >> 1).checked_mul(STEP).and_then(|whole| whole.checked_add(fraction));
         rank = whole.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
     }
 
-    // A right hook that spells out the rank 0 stands for restored text.
+    // A right hook that spells out the rank 0 stands for restored text. A left one never spells it out.
+    from.spelled(index_and_flags & 3 != 1 || rank != 0)?;
     let side = match index_and_flags & 3 {
         3 if rank == 0 => Side::Same,
         2 | 3 => Side::Right,
@@ -182,22 +217,21 @@ pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
 
 /// Reads `count` sequences, whose elements have no text yet. Each element takes at least one more byte.
 pub(crate) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Sequence>, DecodeError> {
-    let mut replicas = Vec::new();
-    for _ in 0..from.count(1)? {
-        replicas.push(from.any_id()?);
-    }
+    let replicas = read_replicas(from)?;
+    let mut has_head = alloc::vec![false; replicas.len()];
     let mut sequences = Vec::new();
     let mut elements = 0;
     for _ in 0..count {
-        let heads = read_heads(&replicas, from)?;
+        let heads = read_heads(&replicas, &mut has_head, from)?;
         sequences.push(read_one(&heads, &mut elements, from)?);
     }
+    from.spelled(!has_head.contains(&false))?;
     Ok(sequences)
 }
 
 /// Reads the count of a sequence's branches, and the head of each. Each head is relative to the one before, and names
-/// its writer by an index into `replicas`.
-fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>, DecodeError> {
+/// its writer by an index into `replicas`. It sets `has_head` at each such index.
+fn read_heads(replicas: &[ReplicaId], has_head: &mut [bool], from: &mut Decoder<'_>) -> Result<Vec<Dot>, DecodeError> {
     let mut replica = 0u64;
     let mut counter = 0u64;
     let count = from.count(BRANCH_BYTES_MIN)?;
@@ -212,11 +246,13 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
         if step & 1 == 0 {
             counter = counter.saturating_add(step >> 1);
         } else {
+            from.spelled(step >> 1 > 0)?;
             replica = replica.saturating_add(step >> 1);
             counter = from.varint()?;
         }
         let writer = usize::try_from(replica).ok().and_then(|at| replicas.get(at));
         let writer = writer.ok_or_else(|| from.error(DecodeErrorKind::UnknownId))?;
+        has_head[replica as usize] = true;
         heads.push(Dot::new(*writer, counter).ok_or_else(|| from.error(DecodeErrorKind::Counter))?);
     }
     Ok(heads)
@@ -231,6 +267,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
     // Branches are numbered from 1, so `rows[number - 1]` has the number of a branch's parent, and its hook.
     let mut rows = Vec::with_capacity(heads.len());
     let mut spans = Vec::with_capacity(heads.len());
+    let elements_before = *elements;
     for (number, head) in (1..).zip(heads) {
         let above = i64::checked_sub(number, from.zigzag()?).and_then(|above| usize::try_from(above).ok());
         let above = above.filter(|above| *above <= heads.len());
@@ -251,12 +288,15 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         // An even `size` is the length of one run from index 0, and an odd one a count of runs.
         let size = from.varint()?;
         let mut end = 0u64;
-        for _ in 0..if size & 1 == 0 { 1 } else { size >> 1 } {
+        for nth in 0..if size & 1 == 0 { 1 } else { size >> 1 } {
             let (first, len) = if size & 1 == 0 {
                 (0, size >> 1)
             } else {
                 (end.saturating_add(from.varint()?), from.varint()?.saturating_add(1))
             };
+
+            // Runs that touch are one, and a single run from index 0 has the short form.
+            from.spelled(first > end || (nth == 0 && size != u64::from(ONE_RUN)))?;
             end = first.saturating_add(len);
             *elements = elements.saturating_add(len);
             if *elements > from.remaining() as u64 {
@@ -317,5 +357,15 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         span.branch = handles[span.branch as usize].unwrap_or(ROOT);
     }
     sequence.load(spans);
+
+    if from.checks_spelling() {
+        let order = &sequence.order;
+        let numbered = handles[1..].iter().flatten();
+        from.spelled(numbered.is_sorted_by(|one, other| compare_branches(order, **one, **other).is_lt()))?;
+        from.spelled(order.are_all_needed())?;
+
+        // Of covered elements with one place and one dot, the sequence keeps only one.
+        from.spelled((sequence.len().len + sequence.covered.len()) as u64 == *elements - elements_before)?;
+    }
     Ok(sequence)
 }

@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 
 use super::Name;
 use super::branch::Branch;
-use super::single::{self, Layout, Replicas};
+use super::columns::{Replicas, read_replicas, write_replicas};
+use super::single::{self, Layout};
 use crate::codec::{Decoder, Encoder};
 
 /// The kind of sequence that an element belongs to. Each has its own cache, because the entry of a letter in a list
@@ -43,7 +44,7 @@ impl Way {
     /// Writes the sequence whose only element is at `index` in this branch.
     fn write(&self, index: u32, to: &mut Encoder<'_>) {
         let (before, after) = self.bytes.split_at(self.gap);
-        single::write_replicas(&self.replicas, to);
+        write_replicas(&self.replicas, to);
         to.raw(before);
         single::write_element(index, to);
         to.raw(after);
@@ -92,7 +93,7 @@ pub(crate) fn write(of: Of, branch: &Branch, index: u32, to: &mut Encoder<'_>) -
 /// Reads a sequence with one element, and returns the name of that. It tries the cache first. Returns `None` for other
 /// bytes, on which the general reader then decides.
 pub(crate) fn read(of: Of, from: &mut Decoder<'_>) -> Option<Name> {
-    let replicas = single::read_replicas(from)?;
+    let replicas = from.checking(true, read_replicas).ok()?;
     let Some(memo) = from.memo else { return single::read(&replicas, None, from).map(|(name, _)| name) };
     memo.with(|LastWays(ways): &mut LastWays| {
         let last = &mut ways[of as usize];

@@ -350,6 +350,11 @@ impl Order {
         self.nodes[handle as usize].uses += elements;
     }
 
+    /// Whether each branch has an element in it or below it. No handle may be free.
+    pub(super) fn are_all_needed(&self) -> bool {
+        self.nodes[1..].iter().all(|node| node.uses > 0)
+    }
+
     /// The opposite of [`hold`](Self::hold). A branch that nobody needs is forgotten, and so is what only it needed.
     #[inline]
     pub(crate) fn release(&mut self, handle: u32, elements: u32) {

@@ -18,7 +18,6 @@ use alloc::vec::Vec;
 use super::entry::Edge;
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Digit, Position, WHOLE};
-use crate::ReplicaId;
 use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Ids};
 use crate::collections::slab::SlotId;
@@ -60,7 +59,7 @@ impl<M: Removable> Forest<M> {
 
     /// Decodes `count` trees: first the nodes and edges of each, and then the column with the data of all.
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let mut reading = Reading::default();
+        let mut reading = Reading { replicas: Ids::with_seed(from.seed()), id_before: None };
         let mut trees = Vec::new();
         let mut node_data = Vec::new();
         for at in 0..count {
@@ -126,6 +125,12 @@ impl<M: Removable> Forest<M> {
     }
 }
 
+/// Returns the flags that say whether the dot and the rank of an edge of the node `id` are written.
+fn flags_of(id: Dot, dot: Dot, rank: u64) -> u64 {
+    let own_dot = if dot == id { 0 } else { OWN_DOT };
+    if rank == 0 { own_dot } else { own_dot | MOVE }
+}
+
 /// The replicas that have occurred.
 struct Writing(Ids);
 
@@ -145,7 +150,7 @@ impl Writing {
     /// the original birth.
     fn edge(&mut self, id: Dot, dot: Dot, edge: &Edge, to: &mut Encoder<'_>) {
         let parent = if let Parent::Node(_) = edge.parent { 2 } else { u64::from(edge.parent == Parent::Bin) };
-        let flags = if dot == id { 0 } else { OWN_DOT } | if edge.is_birth() { 0 } else { MOVE };
+        let flags = flags_of(id, dot, edge.rank);
         to.varint((edge.position.0.len() as u64 - 1) << 4 | flags | parent);
         if dot != id {
             self.dot(dot, Some(id), to);
@@ -171,9 +176,9 @@ impl Writing {
     }
 }
 
-#[derive(Default)]
 struct Reading {
-    replicas: Vec<ReplicaId>,
+    /// The replicas that have occurred.
+    replicas: Ids,
     id_before: Option<Dot>,
 }
 
@@ -184,10 +189,15 @@ impl Reading {
             base.and_then(|base| Dot::new(base.replica(), base.counter().checked_add_signed(head >> 1)?))
         } else {
             if head >> 1 == self.replicas.len() as i64 {
-                self.replicas.push(from.any_id()?);
+                let is_new = self.replicas.insert(from.any_id()?);
+                if !is_new {
+                    return Err(from.error(DecodeErrorKind::NotCanonical));
+                }
             }
-            let replica = usize::try_from(head >> 1).ok().and_then(|at| self.replicas.get(at));
-            Dot::new(*replica.ok_or_else(|| from.error(DecodeErrorKind::UnknownId))?, from.varint()?)
+            let replica = u64::try_from(head >> 1).ok().and_then(|at| self.replicas.get(at));
+            let replica = replica.ok_or_else(|| from.error(DecodeErrorKind::UnknownId))?;
+            from.spelled(base.is_none_or(|base| base.replica() != replica))?;
+            Dot::new(replica, from.varint()?)
         };
         dot.ok_or_else(|| from.error(DecodeErrorKind::Counter))
     }
@@ -202,6 +212,7 @@ impl Reading {
 
         let dot = if head & OWN_DOT == 0 { id } else { self.dot(Some(id), from)? };
         let rank = if head & MOVE == 0 { 0 } else { from.varint()? };
+        from.spelled(head & (OWN_DOT | MOVE) == flags_of(id, dot, rank))?;
         let parent = match head & 3 {
             0 => Parent::Root,
             1 => Parent::Bin,
@@ -213,6 +224,7 @@ impl Reading {
         for _ in 0..=head >> 4 {
             let head = from.zigzag()?;
             let fraction = if head & 2 == 0 { 0 } else { from.varint()? };
+            from.spelled(head & 2 == 0 || fraction != 0)?;
             let (Some(whole), Ok(fraction)) = ((head >> 2).checked_mul(WHOLE), u32::try_from(fraction)) else {
                 return Err(from.error(DecodeErrorKind::TooLarge));
             };

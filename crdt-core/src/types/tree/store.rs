@@ -159,6 +159,7 @@ impl<M: Removable> DotStore for Forest<M> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Tree;
+    const CHECKS_SPELLING: bool = M::CHECKS_SPELLING;
 
     crate::types::apply::plain_methods!();
 

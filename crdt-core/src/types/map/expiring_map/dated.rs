@@ -228,6 +228,7 @@ impl<V: Removable> DotStore for Dated<V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
 
     fn plain_shape() -> Shape {
         BareMap::<u64, V>::plain_shape()

@@ -14,6 +14,7 @@ use crate::state::marks::KeyMark;
 use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
+use crate::types::map::key_order;
 use crate::types::map::marked::{At, MarkedKeys, Next, Standing};
 use crate::value::Element;
 use crate::{Document, Edit};
@@ -73,6 +74,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
 
     crate::types::apply::plain_methods!();
 
@@ -239,6 +241,11 @@ enum Part<V, M> {
     Marks(M),
 }
 
+/// Whether the marks of a key, which are a record, are encoded before its value.
+fn marks_come_first<V: Removable>() -> bool {
+    Kind::Record < V::KIND
+}
+
 /// Encodes maps as a map without Rust types does: a key stands once for each of its parts, in the order of their kinds,
 /// and neighbouring parts of one kind are encoded together.
 fn encode_beside<K: Element, V: Removable>(maps: &[&OrMap<K, V>], to: &mut Encoder<'_>) {
@@ -246,9 +253,9 @@ fn encode_beside<K: Element, V: Removable>(maps: &[&OrMap<K, V>], to: &mut Encod
     let mut parts = Vec::new();
     for map in maps {
         let before = keys.len();
-        for (key, Marked { value, beside }) in map.values.in_encoded_order(to) {
+        for (key, Marked { value, beside }) in key_order::sorted(&map.values.values, to) {
             let mut both = [(!value.is_bottom()).then_some(Part::Value(value)), beside.as_deref().map(Part::Marks)];
-            if V::KIND > Kind::Record {
+            if marks_come_first::<V>() {
                 both.reverse();
             }
             for part in both.into_iter().flatten() {
@@ -288,29 +295,35 @@ fn decode_beside<K: Element, V: Removable>(
 ) -> Result<Vec<Values<K, V>>, DecodeError> {
     let sizes = from.sizes(count)?;
     let total = sizes.iter().sum();
-    let mut keys = from.column::<K>(total)?.into_iter();
+    let mut keys = key_order::read::<K>(&sizes, from)?.into_iter();
     let mut parts = decode_parts::<V>(total, from)?.into_iter();
 
     let mut maps = Vec::new();
     for size in sizes {
         let mut map = Values::<K, V>::with_seed(from.seed());
         for (key, part) in keys.by_ref().zip(parts.by_ref()).take(size) {
-            let is_new = map.add_under(key, |_, stored| match part {
-                Part::Value(value) => core::mem::replace(&mut stored.value, value).is_bottom(),
-                Part::Marks(marks) => stored.beside.replace(Box::new(marks)).is_none(),
-            });
-            if !is_new {
-                return Err(from.error(DecodeErrorKind::KeyTwice));
-            }
+            let must_be_first = matches!(part, Part::Marks(_)) == marks_come_first::<V>();
+            map.add_under(key, |_, stored| {
+                let is_first = stored.is_bottom();
+                let is_new = match part {
+                    Part::Value(value) => core::mem::replace(&mut stored.value, value).is_bottom(),
+                    Part::Marks(marks) => stored.beside.replace(Box::new(marks)).is_none(),
+                };
+                if !is_new {
+                    return Err(from.error(DecodeErrorKind::KeyTwice));
+                }
+                from.spelled(is_first || !must_be_first)
+            })?;
         }
         maps.push(map);
     }
     Ok(maps)
 }
 
-/// Decodes `total` parts. They come in stretches of one kind, each after its length and that kind.
+/// Decodes `total` parts. They come in the longest stretches of one kind, each after its length and that kind.
 fn decode_parts<V: Removable>(total: usize, from: &mut Decoder<'_>) -> Result<Vec<Part<V, Document>>, DecodeError> {
     let mut parts = Vec::new();
+    let mut kind_before = None;
     while parts.len() < total {
         let len = from.varint()?;
         if len == 0 || len > (total - parts.len()) as u64 {
@@ -318,6 +331,7 @@ fn decode_parts<V: Removable>(total: usize, from: &mut Decoder<'_>) -> Result<Ve
         }
 
         let kind = from.kind()?;
+        from.spelled(kind_before.replace(kind) != Some(kind))?;
         if kind == V::KIND {
             parts.extend(from.deeper(|from| V::decode_many(len as usize, from))?.into_iter().map(Part::Value));
         } else if kind == Kind::Record {

@@ -109,6 +109,7 @@ impl<V: Removable> DotStore for Marked<V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = V::KIND;
+    const CHECKS_SPELLING: bool = V::CHECKS_SPELLING;
 
     fn mark_entry(mark: KeyMark) -> Option<Self::Entry> {
         if Self::IS_BESIDE { Some(MarkedEntry::Beside(mark)) } else { V::mark_entry(mark).map(MarkedEntry::Value) }
