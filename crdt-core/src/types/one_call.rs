@@ -5,7 +5,7 @@
 use core::borrow::Borrow;
 use core::hash::Hash;
 
-use crate::value::Element;
+use crate::value::{Element, IntoElement};
 use crate::{Causal, Delta, LwwRegister, MvRegister, OrSet, Timestamp, Writer};
 
 impl<T: Element> Causal<OrSet<T>> {
@@ -25,7 +25,7 @@ impl<T: Element> Causal<OrSet<T>> {
     /// # Panics
     /// As [`edit`](Self::edit), as for an element above 512 KiB. [`try_edit`](Self::try_edit) returns an error instead.
     #[inline]
-    pub fn insert(&mut self, writer: &mut Writer, element: impl Into<T>) -> Delta<OrSet<T>> {
+    pub fn insert(&mut self, writer: &mut Writer, element: impl IntoElement<T>) -> Delta<OrSet<T>> {
         self.edit(writer, |set| set.insert(element)).0
     }
 
@@ -51,7 +51,7 @@ impl<T: Element> Causal<MvRegister<T>> {
     /// # Panics
     /// As [`edit`](Self::edit), as for a value above 512 KiB. [`try_edit`](Self::try_edit) returns an error instead.
     #[inline]
-    pub fn write(&mut self, writer: &mut Writer, value: impl Into<T>) -> Delta<MvRegister<T>> {
+    pub fn write(&mut self, writer: &mut Writer, value: impl IntoElement<T>) -> Delta<MvRegister<T>> {
         self.edit(writer, |register| register.write(value)).0
     }
 
@@ -66,7 +66,7 @@ impl<T: Element> Causal<LwwRegister<T>> {
     ///
     /// # Panics
     /// As [`edit`](Self::edit), as for a value above 512 KiB. [`try_edit`](Self::try_edit) returns an error instead.
-    pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl Into<T>) -> Delta<LwwRegister<T>> {
+    pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl IntoElement<T>) -> Delta<LwwRegister<T>> {
         let stamp = writer.stamp(now);
         self.edit(writer, |register| register.write(stamp, value)).0
     }
@@ -91,7 +91,7 @@ impl<T: Element> LwwRegister<T> {
     /// # Panics
     /// As [`write_alone`](Self::write_alone).
     #[inline]
-    pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl Into<T>) -> Self {
+    pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl IntoElement<T>) -> Self {
         let past_present = self.stamp().map_or_default(|present| present.after(1));
         self.write_alone(writer.stamp(now).max(past_present), writer.id(), value)
     }
