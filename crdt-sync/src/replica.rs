@@ -29,6 +29,8 @@ mod voting;
 #[cfg(feature = "engine")]
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
 #[cfg(feature = "drive")]
+pub(crate) use flow::drive::merge::Offer;
+#[cfg(feature = "drive")]
 pub use flow::drive::peers::ReplicaStatus;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(crate) use flow::sleep::Sleeping;

@@ -13,6 +13,7 @@ pub(crate) mod expiry;
 mod feed;
 pub(crate) mod follow;
 pub(crate) mod lease;
+mod merge;
 #[cfg(feature = "metrics")]
 mod meter;
 pub(crate) mod presence;

@@ -35,6 +35,9 @@ pub trait DeltaOps<M: Model>: Any {
     fn weigh(&self) -> (usize, usize);
     #[cfg(feature = "drive")]
     fn mismatches(&self) -> Vec<Mismatch>;
+    /// Returns the dots of its entries in [`Red`](crdt_core::types::Red) data.
+    #[cfg(feature = "drive")]
+    fn red_dots(&self) -> DotSet;
     fn encode(&self) -> Vec<u8>;
     fn write_to(&self, to: &mut Encoder<'_>);
     fn write_entries_to(&self, to: &mut Encoder<'_>);
@@ -84,6 +87,14 @@ impl<S: DotStore, M: Holds<S>> DeltaOps<M> for Delta<S> {
     #[cfg(feature = "drive")]
     fn mismatches(&self) -> Vec<Mismatch> {
         self.mismatches()
+    }
+
+    #[cfg(feature = "drive")]
+    fn red_dots(&self) -> DotSet {
+        if !S::HAS_RED {
+            return DotSet::new();
+        }
+        self.entries().filter(|(_, entry)| S::is_red(entry)).map(|(dot, _)| dot).collect()
     }
 
     fn encode(&self) -> Vec<u8> {

@@ -119,6 +119,11 @@ impl DeltaOps<Erased> for ErasedDelta {
         self.0.mismatches()
     }
 
+    #[cfg(feature = "drive")]
+    fn red_dots(&self) -> DotSet {
+        self.0.red_dots()
+    }
+
     fn encode(&self) -> Vec<u8> {
         self.0.encode()
     }

@@ -18,10 +18,12 @@
 
 use core::fmt;
 
+use crdt_core::DecodeError;
+use crdt_core::clocks::Dot;
 use crdt_core::internal::small::xxh3_128;
 
 use crate::model::{DataType, Model};
-use crate::primitives::{Config, FrameError, LinkKind, Open, RefuseReason};
+use crate::primitives::{Config, EditError, FrameError, LinkKind, Open, RefuseReason};
 use crate::wire::frame::outdated;
 use crate::wire::{CancelReason, FrameReader, FrameWriter, Message};
 
@@ -31,7 +33,7 @@ const SEAL_BYTES: usize = 16;
 /// More openings in one parcel are skipped.
 const OPENINGS_MAX: usize = 64;
 
-/// A parcel could not be exported or imported. Nothing has changed.
+/// A parcel could not be exported or imported, or a node could not merge a state or a delta. Nothing has changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ParcelError {
@@ -60,6 +62,18 @@ pub enum ParcelError {
     },
     /// The store failed. Open it again.
     StoreFailed,
+    /// The bytes are no parcel, and no state or delta of this data type. They may be damaged, or [newer](Self::is_newer).
+    Undecodable(DecodeError),
+    /// The delta builds on this edit, which is not here. Merge the earlier deltas first, or the whole state.
+    Early(Dot),
+    /// The state or delta has another edit under this dot than the node, so a merge would lose one of them. Two writers have
+    /// used one id. Make its edits again through the node.
+    Clash(Dot),
+    /// The node has voters, and the state or delta holds commits or edits of a server that are not here, or removes the
+    /// voters. Only a server may bring those: link with one, or import its parcel, and try again.
+    Reserved,
+    /// The state or delta holds an edit that the node would refuse to make: it is too large, or changes red data.
+    Refused(EditError),
 }
 
 impl fmt::Display for ParcelError {
@@ -71,16 +85,24 @@ impl fmt::Display for ParcelError {
             }
             Self::Version(version) => write!(f, "parcels of version {version} are not supported"),
             Self::Damaged => write!(f, "the parcel is incomplete or corrupted"),
-            Self::OtherScope => write!(f, "the parcel belongs to another scope"),
+            Self::OtherScope => write!(f, "the bytes belong to another scope"),
             Self::Incompatible(reason) => write!(f, "the parcel was made for incompatible data: {reason:?}"),
+            Self::Frame(error @ FrameError::CounterJump) => error.fmt(f),
             Self::Frame(error) if error.is_newer() => {
                 write!(f, "a newer version made the parcel; keep it, and update this program: {error}")
             }
             Self::Frame(error) => write!(f, "the parcel has an invalid frame: {error}"),
             Self::Contradictory => write!(f, "parts of the parcel contradict each other"),
             Self::Gap => write!(f, "the parcel is based on edits that this replica does not have"),
-            Self::TooLarge { allowed } => write!(f, "the parcel is larger than the limit of {allowed} bytes"),
+            Self::TooLarge { allowed } => write!(f, "the data is larger than the limit of {allowed} bytes"),
             Self::StoreFailed => write!(f, "the store failed and has to be opened again"),
+            Self::Undecodable(error) => write!(f, "the bytes are no parcel, state or delta of this data type: {error}"),
+            Self::Early(dot) => {
+                write!(f, "the delta builds on edit {dot}, which is not here: merge earlier deltas, or the whole state")
+            }
+            Self::Clash(dot) => write!(f, "edit {dot} differs from the one here, as two writers have used one id"),
+            Self::Reserved => write!(f, "only a server may bring commits, or edits of servers: sync with one first"),
+            Self::Refused(error) => write!(f, "the merge was refused: {error}"),
         }
     }
 }
@@ -104,6 +126,7 @@ impl ParcelError {
             Self::Version(version) => *version > VERSION,
             Self::Incompatible(reason) => *reason == RefuseReason::Version,
             Self::Frame(error) => error.is_newer(),
+            Self::Undecodable(error) => error.is_newer(),
             _ => false,
         }
     }
@@ -116,6 +139,12 @@ impl ParcelError {
             _ => Self::Contradictory,
         }
     }
+}
+
+/// Returns whether these bytes begin like a parcel.
+#[cfg(feature = "drive")]
+pub(crate) fn is_parcel(bytes: &[u8]) -> bool {
+    bytes.starts_with(MAGIC)
 }
 
 /// Whether a parcel asks for data or brings it.

@@ -49,6 +49,7 @@ mod load;
 #[cfg(feature = "documents")]
 mod mapping;
 mod members;
+mod merge;
 #[cfg(feature = "documents")]
 mod migrations;
 #[cfg(all(feature = "relay", unix))]

@@ -7,6 +7,7 @@ use super::{Node, Pending};
 use crate::drive::core::Data;
 use crate::primitives::{NodeError, Ticket};
 use crate::wire::ParcelError;
+use crate::wire::parcel::is_parcel;
 
 /// # Without a link
 ///
@@ -58,12 +59,16 @@ impl<S: Data> Node<S> {
     }
 
     /// Imports a parcel in one atomic step. Resolves to the dots that were new here once they are on disk. See
-    /// [`Replica::import`](crate::sans_io::Replica::import).
+    /// [`Replica::import`](crate::sans_io::Replica::import). It also takes the bytes of a state or a delta, as
+    /// [`merge`](Self::merge) does.
     ///
     /// # Errors
-    /// If the bytes are not a valid parcel for this node. Nothing has changed.
-    pub fn import(&self, parcel: &[u8]) -> Result<Pending<DotSet>, ParcelError> {
-        self.core.import(parcel).map(|done| self.pending(done))
+    /// If the bytes are not valid for this node. Nothing has changed.
+    pub fn import(&self, bytes: &[u8]) -> Result<Pending<DotSet>, ParcelError> {
+        if !is_parcel(bytes) {
+            return self.merge_encoded(bytes);
+        }
+        self.core.import(bytes).map(|done| self.pending(done))
     }
 }
 

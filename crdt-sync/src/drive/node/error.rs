@@ -12,6 +12,7 @@ use super::session::WriteError;
 use crate::drive::core::refusal::kind_of_link;
 use crate::primitives::ErrorKind::{self, *};
 use crate::primitives::{EditError, LevelError, NodeError, StorageError, StorageFault};
+use crate::wire::ParcelError;
 
 type Cause = dyn std::error::Error + Send + Sync;
 
@@ -87,6 +88,7 @@ kinds! {
     StorageError { error => of_store(error), }
     EditError { error => of_edit(error), }
     NodeError { error => of_node(error), }
+    ParcelError { error => of_parcel(error), }
     PresenceError { PresenceError::Node(error) => of_node(error), PresenceError::InUse => Busy, _ => InvalidData, }
     WriteError { WriteError::Node(error) => of_node(error), WriteError::Busy => Busy, _ => Offline, }
     LeaseError { LeaseError::Node(error) => of_node(error), LeaseError::NoMajority => Offline, LeaseError::Unknown => Unconfirmed, _ => Busy, }
@@ -125,6 +127,15 @@ fn of_edit(error: &EditError) -> ErrorKind {
         EditError::NoOrder | EditError::WindowFull { .. } => Offline,
         EditError::Forbidden => Forbidden,
         EditError::Mismatch => Incompatible,
+        _ => InvalidData,
+    }
+}
+
+fn of_parcel(error: &ParcelError) -> ErrorKind {
+    match error {
+        ParcelError::StoreFailed => Storage,
+        ParcelError::Reserved => Forbidden,
+        _ if error.is_newer() => Incompatible,
         _ => InvalidData,
     }
 }

@@ -12,6 +12,7 @@ mod hint;
 mod load;
 #[cfg(feature = "foca")]
 mod members;
+pub(in crate::replica) mod merge;
 pub(in crate::replica) mod peers;
 mod sequenced;
 mod touched;
