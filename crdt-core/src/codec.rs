@@ -25,6 +25,7 @@
 //!
 //! These bytes have no checksum. [`Causal::encode_checked`](crate::Causal::encode_checked) adds one around them.
 
+mod arrays;
 pub(crate) mod checked;
 mod column;
 mod decode;
@@ -36,6 +37,8 @@ mod ids;
 pub(crate) mod memo;
 mod packed;
 pub(crate) mod short;
+#[cfg(feature = "serde")]
+pub(crate) mod token;
 
 pub(crate) use checked::Checked;
 pub(crate) use column::ColumnTag;

@@ -51,7 +51,7 @@
 //! use crdt_core::laws::execution::View;
 //! use crdt_core::laws::op::Put;
 //! use crdt_core::laws::spec::Specification;
-//! use crdt_core::laws::{EnrolledPlain, Plain, Plan, PlainOp, Refused, search};
+//! use crdt_core::laws::{EnrolledPlain, Plain, Plan, Refused, search};
 //! use crdt_core::{Merge, ReplicaId};
 //!
 //! /// A set of up to 64 numbers, as bits.
@@ -91,7 +91,7 @@
 //! impl EnrolledPlain for Bits {
 //!     type Spec = Members;
 //!
-//!     fn perform(&mut self, _me: ReplicaId, op: &PlainOp<Self>) -> Result<Self, Refused> {
+//!     fn perform(&mut self, _me: ReplicaId, op: &Put<u8>) -> Result<Self, Refused> {
 //!         let delta = Bits(1 << (op.0 % 64));
 //!         self.merge(&delta);
 //!         Ok(delta)
@@ -146,7 +146,7 @@ pub use check::{
 pub use fuzz::fuzz_subject;
 pub use history::{History, Step};
 pub use law::{Broken, Law};
-pub use plain::{EnrolledPlain, Plain, PlainOp};
+pub use plain::{EnrolledPlain, Plain};
 pub use resolver::check_resolver;
 pub use state_based::{EnrolledState, StateBased};
 pub use store::{Enrolled, Store, StoreOp};

@@ -162,6 +162,8 @@ pub mod undo {
 
 /// The elements of sets, the values of registers and the keys of maps; see also [`Value`].
 pub mod values {
+    #[cfg(feature = "serde")]
+    pub use crate::data::custom::wrapper::Serde;
     pub use crate::value::{Element, Fields, Float, IntoElement, Unreadable};
 }
 

@@ -51,9 +51,6 @@
 //! Import any other [type](crate::types) by name, as in `use crdt_core::{Text, List, textbook::*}`. A name that your module
 //! declares or imports by name hides the one from here.
 
-#[cfg(feature = "serde")]
-#[doc(no_inline)]
-pub use crate::types::register::Merged;
 #[doc(no_inline)]
 pub use crate::{
     Causal, Causality, Counter, Delta, EditError, EwFlag, GCounter, GSet, HybridClock, LwwRegister, Merge, MvRegister,
@@ -66,3 +63,6 @@ pub use crate::{
     types::map::{GMap, LwwMap},
     types::set::RwSet,
 };
+#[cfg(feature = "serde")]
+#[doc(no_inline)]
+pub use crate::{types::register::Merged, values::Serde};

@@ -1,18 +1,24 @@
 //! What sets, registers and map keys can hold.
 
 mod address;
+pub(crate) mod collections;
+pub(crate) mod column;
 pub(crate) mod convert;
+mod duration;
 mod into;
 #[cfg(feature = "serde")]
 pub(crate) mod number;
 mod unreadable;
 
 use core::cmp::Ordering;
+use core::convert::identity;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 
 use alloc::borrow::ToOwned;
+use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::ReplicaId;
@@ -139,9 +145,10 @@ impl Hash for Float {
 }
 
 /// A type that sets, registers and map keys can hold, such as an integer, a `String`, a `Uuid` or a `SocketAddr`.
+/// An option, a tuple, a `Vec`, a `BTreeSet` or a `BTreeMap` of elements is one, too.
 ///
-/// For a type of your own, implement `Custom` (feature `serde`), which takes one line. Rust does not let you implement it for a
-/// type of another crate, so wrap such a type in a struct of your own.
+/// For a type of your own, implement `Custom` (feature `serde`), which takes one line. Write `Serde<T>` for a type that has no
+/// `Ord` or `Hash`, or that belongs to another crate.
 ///
 /// Replicas compare elements independently of each other. So `Eq`, `Ord` and `Hash` must agree with each other and
 /// depend on nothing outside the value. Converting an element to a [`Value`] and back must give an equal element.
@@ -153,6 +160,7 @@ impl Hash for Float {
     message = "`{Self}` is not a type that sets, registers and keys may hold",
     label = "not an `Element`",
     note = "for a type of your own, enable the feature `serde` and implement `crdt_core::Custom`, which takes one line",
+    note = "for any serde type with `PartialEq`, also with a float or a `HashMap`, write `crdt_core::values::Serde<{Self}>` in its place (feature `serde`)",
     note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
     note = "for a float, use `crdt_core::values::Float`, which has an order",
     note = "for a type with its own `Merge`, use `crdt_core::types::register::Merged<{Self}>` instead of a register"
@@ -162,9 +170,10 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// sorting when they are encoded.
     const ORDERED_AS_VALUES: bool = false;
 
-    /// Whether it is or holds a `Custom` type, whose stored values may need [`recover`](Self::recover).
+    /// Whether [`from_value`](Self::from_value) takes only the value that an element is encoded as, within structs and
+    /// outside of them. Otherwise a decoder converts each element back, and compares.
     #[doc(hidden)]
-    const MAY_BE_UNREADABLE: bool = false;
+    const HAS_ONE_SPELLING: bool = false;
 
     /// Converts the element to the value that it is encoded as.
     fn to_value(&self) -> Value;
@@ -206,7 +215,7 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Like [`from_value`](Self::from_value), but it takes other spellings, such as `2` for a float.
     #[doc(hidden)]
     fn from_any_spelling(value: &Value) -> Option<Self> {
-        Self::from_value(value.clone()).or_else(|| Self::from_value(convert::respelled(value)?))
+        convert::plain_or_respelled(value)
     }
 
     /// The value with the floats of a `Custom` type as texts. Outside of structs, where no page reads it and no original can be
@@ -219,33 +228,19 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Writes many at once.
     #[doc(hidden)]
     fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
-        let values: Vec<Value> = items.iter().map(|item| to.value_of(*item)).collect();
-        to.values(&values.iter().collect::<Vec<_>>());
+        column::write(items, to);
     }
 
     /// Reads many at once.
     #[doc(hidden)]
     fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        // A type that is ordered as its values has one value for each element.
-        let is_checked = !Self::ORDERED_AS_VALUES && !cfg!(crdt_small) && from.typing == crate::codec::Typing::Exact;
-        // A struct keeps what its fields cannot read. Outside of one, such a value would make all data unreadable.
-        let recovers = Self::MAY_BE_UNREADABLE && from.typing == crate::codec::Typing::Unchecked && !from.is_single;
-        let mut items = Vec::new();
-        from.values(count, tag, &mut |value| {
-            if recovers {
-                items.push(Self::recover(&value).or_else(|| Self::from_value(value))?);
-                return Some(());
-            }
-            let given = is_checked.then(|| value.clone());
-            items.push(Self::from_value(value).filter(|item| given.is_none_or(|given| item.to_value() == given))?);
-            Some(())
-        })?;
-        Ok(items)
+        column::read(count, tag, from)
     }
 }
 
 impl Element for Value {
     const ORDERED_AS_VALUES: bool = true;
+    const HAS_ONE_SPELLING: bool = true;
 
     fn to_value(&self) -> Value {
         self.clone()
@@ -268,6 +263,7 @@ macro_rules! integers {
     ($write:ident, $read:ident: $($int:ty)+) => {$(
         impl Element for $int {
             const ORDERED_AS_VALUES: bool = true;
+            const HAS_ONE_SPELLING: bool = true;
 
             fn to_value(&self) -> Value {
                 Value::Int(*self as i128)
@@ -309,6 +305,7 @@ macro_rules! elements {
         $(#[$doc])*
         impl Element for $type {
             const ORDERED_AS_VALUES: bool = $ordered;
+            const HAS_ONE_SPELLING: bool = true;
 
             fn to_value(&self) -> Value {
                 let to: fn(&Self) -> Value = $to;
@@ -340,14 +337,11 @@ elements! {
         let first = chars.next();
         if chars.next().is_none() { first } else { None }
     }, true;
-    /// Encoded as 16 bytes.
-    uuid::Uuid: |uuid| Value::Bytes(uuid.as_bytes().to_vec()), Value::Bytes(bytes) => Self::from_slice(&bytes).ok(), true;
-    /// Encoded as 16 bytes.
-    ReplicaId: |id| Value::Bytes(id.to_bytes().to_vec()), Value::Bytes(bytes) => Some(Self::from_bytes(bytes.try_into().ok()?)), true;
 }
 
 impl Element for String {
     const ORDERED_AS_VALUES: bool = true;
+    const HAS_ONE_SPELLING: bool = true;
 
     fn to_value(&self) -> Value {
         Value::Text(self.clone())
@@ -377,6 +371,7 @@ impl Element for String {
 
 impl Element for &'static str {
     const ORDERED_AS_VALUES: bool = true;
+    const HAS_ONE_SPELLING: bool = true;
 
     fn to_value(&self) -> Value {
         Value::Text((*self).to_owned())
@@ -393,49 +388,79 @@ impl Element for &'static str {
     }
 }
 
-/// Encoded as bytes, not as a list of numbers.
-impl Element for Vec<u8> {
-    const ORDERED_AS_VALUES: bool = true;
+macro_rules! shared_texts {
+    ($($type:ty)+) => {$(
+        impl Element for $type {
+            const ORDERED_AS_VALUES: bool = true;
+            const HAS_ONE_SPELLING: bool = true;
 
-    fn to_value(&self) -> Value {
-        Value::Bytes(self.clone())
-    }
+            fn to_value(&self) -> Value {
+                Value::from(&**self)
+            }
 
-    fn from_value(value: Value) -> Option<Self> {
-        match value {
-            Value::Bytes(bytes) => Some(bytes),
-            _ => None,
+            fn from_value(value: Value) -> Option<Self> {
+                String::from_value(value).map(Self::from)
+            }
+
+            fn weigh(&self, _: usize) -> Option<usize> {
+                weigh_bytes(self.len())
+            }
+
+            fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
+                to.texts(items.len(), |at| &**items[at]);
+            }
         }
-    }
-
-    fn weigh(&self, _: usize) -> Option<usize> {
-        weigh_bytes(self.len())
-    }
+    )+};
 }
 
-impl<const N: usize> Element for [u8; N] {
-    const ORDERED_AS_VALUES: bool = true;
+shared_texts!(Arc<str> Box<str>);
 
-    fn to_value(&self) -> Value {
-        Value::Bytes(self.to_vec())
-    }
+/// The types that are encoded as a fixed number of bytes.
+macro_rules! byte_arrays {
+    ($($(#[$doc:meta])* [$($generics:tt)*] $type:ty: $to:expr, $from:expr, $weight:expr;)+) => {$(
+        $(#[$doc])*
+        impl<$($generics)*> Element for $type {
+            const ORDERED_AS_VALUES: bool = true;
+            const HAS_ONE_SPELLING: bool = true;
 
-    fn from_value(value: Value) -> Option<Self> {
-        match value {
-            Value::Bytes(bytes) => bytes.try_into().ok(),
-            _ => None,
+            fn to_value(&self) -> Value {
+                Value::Bytes($to(self).to_vec())
+            }
+
+            fn from_value(value: Value) -> Option<Self> {
+                let Value::Bytes(bytes) = value else { return None };
+                bytes.try_into().ok().map($from)
+            }
+
+            #[inline]
+            fn weigh(&self, _: usize) -> Option<usize> {
+                $weight
+            }
+
+            fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
+                to.byte_arrays(items.iter().map(|item| $to(*item)));
+            }
+
+            fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+                column::read_byte_arrays(count, tag, from, $from)
+            }
         }
-    }
+    )+};
+}
 
-    fn weigh(&self, _: usize) -> Option<usize> {
-        weigh_bytes(N)
-    }
+byte_arrays! {
+    /// Encoded as bytes, not as a list of numbers.
+    [const N: usize] [u8; N]: Self::clone, identity::<Self>, weigh_bytes(N);
+    /// Encoded as 16 bytes.
+    [] uuid::Uuid: |id: &Self| id.into_bytes(), Self::from_bytes, Some(NUMBER_WEIGHT);
+    /// Encoded as 16 bytes.
+    [] ReplicaId: |id: &Self| id.to_bytes(), Self::from_bytes, Some(NUMBER_WEIGHT);
 }
 
 /// `None` becomes [`Value::Null`], and `Some(x)` becomes x. If x could be mistaken for `None`, it is wrapped in a list
 /// of one element. This is so if x is null, or null within lists of one element.
 impl<T: Element> Element for Option<T> {
-    const MAY_BE_UNREADABLE: bool = T::MAY_BE_UNREADABLE;
+    const HAS_ONE_SPELLING: bool = T::HAS_ONE_SPELLING;
 
     #[inline]
     fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
@@ -469,7 +494,13 @@ impl<T: Element> Element for Option<T> {
 /// What numbers and ids take at most.
 const NUMBER_WEIGHT: usize = 20;
 /// A tag and a length.
-const LENGTH_WEIGHT: usize = 4;
+pub(crate) const LENGTH_WEIGHT: usize = 4;
+pub(crate) const FLOAT_WEIGHT: usize = 9;
+
+#[inline]
+pub(crate) fn weigh_int(int: i128) -> usize {
+    2 + (int ^ (int >> 127)).cast_unsigned().bit_width() as usize / 7
+}
 
 fn weigh_bytes(len: usize) -> Option<usize> {
     (len <= VALUE_BYTES_MAX).then_some(len + LENGTH_WEIGHT)
@@ -490,8 +521,8 @@ fn weigh_value(value: &Value, levels: usize) -> Option<usize> {
                 Some(sum + weigh_bytes(name.len())? + weigh_value(value, below)?)
             })
         }
-        Value::Int(int) => Some(2 + (int ^ (int >> 127)).cast_unsigned().bit_width() as usize / 7),
-        Value::Float(_) => Some(9),
+        Value::Int(int) => Some(weigh_int(*int)),
+        Value::Float(_) => Some(FLOAT_WEIGHT),
         Value::Null | Value::Bool(_) => Some(1),
     }
 }
@@ -520,7 +551,7 @@ macro_rules! tuples {
         /// Encoded as a list.
         impl<$($name: Element),+> Element for ($($name,)+) {
             const ORDERED_AS_VALUES: bool = $($name::ORDERED_AS_VALUES)&&+;
-            const MAY_BE_UNREADABLE: bool = $($name::MAY_BE_UNREADABLE)||+;
+            const HAS_ONE_SPELLING: bool = $($name::HAS_ONE_SPELLING)&&+;
 
             #[inline]
             fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {

@@ -6,18 +6,25 @@ use core::hash::Hash;
 
 use alloc::format;
 use alloc::string::ToString as _;
+use alloc::vec::Vec;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::Value;
+use crate::codec::{ColumnTag, DecodeError, Decoder, Encoder};
+use crate::value::column::{self, Nesting};
 use crate::value::{Element, Unreadable};
 
+mod direct;
 pub(crate) mod read;
 mod recover;
 pub(crate) mod spell;
+pub(crate) mod wrapper;
 
 /// Lets sets, registers and map keys hold a type of your own. After deriving serde's traits, this takes one line.
+///
+/// A type that cannot derive `Ord` and `Hash`, as it holds a float or a `HashMap`, goes into a [`Serde`](crate::values::Serde).
 ///
 /// ```
 /// use crdt_core::{Causal, Custom, Merge, MvRegister, OrSet, ReplicaId, Writer};
@@ -84,6 +91,7 @@ pub(crate) mod spell;
     message = "`{Self}` is not a type that sets, registers and keys may hold",
     label = "not an `Element`",
     note = "for a type of your own, derive serde's `Serialize` and `Deserialize`, and write `impl crdt_core::Custom for {Self} {{}}`",
+    note = "for any serde type with `PartialEq`, also with a float or a `HashMap`, write `crdt_core::values::Serde<{Self}>` in its place",
     note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
     note = "for a float, use `crdt_core::values::Float`, which has an order",
     note = "for a type with its own `Merge`, use `crdt_core::types::register::Merged<{Self}>` instead of a register"
@@ -91,17 +99,14 @@ pub(crate) mod spell;
 pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {}
 
 impl<T: Custom> Element for T {
-    const MAY_BE_UNREADABLE: bool = true;
-
     /// # Panics
     /// If the type's own `Serialize` returns an error for this value. Derived implementations never do.
     fn to_value(&self) -> Value {
-        self.serialize(spell::Spell { floats_as_text: false, marks_structs: false })
-            .expect("the `Serialize` of a `Custom` type must not fail")
+        self.serialize(spell::Spell::default()).expect("the `Serialize` of a `Custom` type must not fail")
     }
 
     fn to_value_with_floats_as_text(&self) -> Value {
-        self.serialize(spell::Spell { floats_as_text: true, marks_structs: false })
+        self.serialize(spell::Spell { floats_as_text: true, ..spell::Spell::default() })
             .expect("the `Serialize` of a `Custom` type must not fail")
     }
 
@@ -109,12 +114,20 @@ impl<T: Custom> Element for T {
         Self::deserialize(read::Read(value)).ok()
     }
 
+    fn weigh(&self, levels: usize) -> Option<usize> {
+        direct::weigh(self, levels).or_else(|| self.to_value().weigh(levels))
+    }
+
     fn check_readable(&self, is_in_struct: bool) -> Result<(), Unreadable> {
+        if direct::check_readable(self, Nesting::new(is_in_struct)).is_some() {
+            return Ok(());
+        }
+
         let encode = if is_in_struct { Self::to_value } else { Self::to_value_with_floats_as_text };
         let value = encode(self);
         let fault = match Self::deserialize(read::Read(value.clone())) {
             Err(error) => error.to_string(),
-            Ok(read) if read != *self => "it reads as another value, as after `skip` or in an untagged enum".into(),
+            Ok(read) if read != *self => READS_AS_ANOTHER.into(),
             Ok(read) if encode(&read) != value => "equal values are encoded differently, as with a `HashSet`".into(),
             Ok(_) => return Ok(()),
         };
@@ -124,7 +137,19 @@ impl<T: Custom> Element for T {
     fn recover(value: &Value) -> Option<Self> {
         recover::element_encoded_as(value)
     }
+
+    fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
+        if direct::write_column(items, to).is_none() {
+            column::write(items, to);
+        }
+    }
+
+    fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+        direct::read_column(count, tag, from).map_or_else(|| column::read(count, tag, from), Ok)
+    }
 }
+
+const READS_AS_ANOTHER: &str = "it reads as another value, as after `skip` or in an untagged enum";
 
 /// The name of the field in which a row has the id of its item.
 pub(crate) const ITEM_ID: &str = "$itemId";

@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 use std::prelude::rust_2024::*;
 
 /// The edits that can be made to a plain lattice.
-pub type PlainOp<L> = <<L as EnrolledPlain>::Spec as Specification>::Op;
+pub(super) type PlainOp<L> = <<L as EnrolledPlain>::Spec as Specification>::Op;
 
 /// A plain lattice that can be tested. Its deltas are small values of its own type.
 pub trait EnrolledPlain: Merge + for<'a> Merge<&'a Self> + Clone + PartialEq + Default + Debug + 'static {
@@ -21,7 +21,7 @@ pub trait EnrolledPlain: Merge + for<'a> Merge<&'a Self> + Clone + PartialEq + D
     ///
     /// # Errors
     /// If the type refuses the edit. Then nothing may have changed.
-    fn perform(&mut self, me: ReplicaId, op: &PlainOp<Self>) -> Result<Self, Refused>;
+    fn perform(&mut self, me: ReplicaId, op: &<Self::Spec as Specification>::Op) -> Result<Self, Refused>;
 
     /// Returns the value that a reader sees. Use all methods to read that the type has.
     fn read(&self) -> <Self::Spec as Specification>::Value;

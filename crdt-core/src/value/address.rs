@@ -50,6 +50,8 @@ macro_rules! addresses {
     ($($(#[$doc:meta])* $type:ty: $write:ident, $read:ident;)+) => {$(
         $(#[$doc])*
         impl Element for $type {
+            const HAS_ONE_SPELLING: bool = true;
+
             fn to_value(&self) -> Value {
                 $write(self)
             }

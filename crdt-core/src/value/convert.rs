@@ -9,9 +9,14 @@ pub(crate) fn element<T: Element>(value: &Value) -> Option<T> {
     if cfg!(crdt_small) { T::from_value(value.clone()) } else { T::from_any_spelling(value) }
 }
 
+/// Converts a value as it is, or else in its [other form](respelled).
+pub(super) fn plain_or_respelled<T: Element>(value: &Value) -> Option<T> {
+    T::from_value(value.clone()).or_else(|| T::from_value(respelled(value)?))
+}
+
 /// Returns the other form of a value that serde would accept for it: an integer as a float, a whole float as an
 /// integer, a list of bytes as bytes, or the text of a UUID as a UUID.
-pub(crate) fn respelled(value: &Value) -> Option<Value> {
+fn respelled(value: &Value) -> Option<Value> {
     match value {
         Value::Int(int) => Float::new(*int as f64).map(Value::Float),
         Value::Float(_) => integer(value).map(Value::Int),

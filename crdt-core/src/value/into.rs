@@ -89,6 +89,7 @@ macro_rules! by_from {
 by_from! {
     String: &str, char, Box<str>, Cow<'_, str>;
     Arc<str>: &str, String;
+    Box<str>: &str, String;
     Vec<u8>: &[u8], &str, String;
     ReplicaId: uuid::Uuid;
     Value: (), bool, u8, u16, u32, u64, usize, i8, i16, i32, i64, i128, Float, char, &str, String, Vec<u8>, Fields;

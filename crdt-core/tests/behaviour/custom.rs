@@ -1,5 +1,8 @@
 //! User value types: whatever serde derives can be an element, and comes back as it was.
 
+mod direct;
+mod standard;
+
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 

@@ -15,6 +15,17 @@ use crate::value::{Fields, unwrap_some};
 /// Reads one value.
 pub(crate) struct Read(pub(crate) Value);
 
+/// Visits an integer as the narrowest type that fits: what serde sets aside to look at later has no room for more than
+/// 64 bits.
+#[inline]
+pub(super) fn visit_int<'de, V: Visitor<'de>, E: Error>(int: i128, visitor: V) -> Result<V::Value, E> {
+    match (i64::try_from(int), u64::try_from(int)) {
+        (Ok(int), _) => visitor.visit_i64(int),
+        (_, Ok(int)) => visitor.visit_u64(int),
+        _ => visitor.visit_i128(int),
+    }
+}
+
 /// The methods for integers, which also take what a function makes one of.
 macro_rules! integers {
     (|$value:ident| $int:expr) => {
@@ -35,12 +46,7 @@ impl<'de> Deserializer<'de> for Read {
         match self.0 {
             Value::Null => visitor.visit_unit(),
             Value::Bool(bool) => visitor.visit_bool(bool),
-            // The narrowest that fits: what serde sets aside to look at later has no room for more than 64 bits.
-            Value::Int(int) => match (i64::try_from(int), u64::try_from(int)) {
-                (Ok(int), _) => visitor.visit_i64(int),
-                (_, Ok(int)) => visitor.visit_u64(int),
-                _ => visitor.visit_i128(int),
-            },
+            Value::Int(int) => visit_int(int, visitor),
             Value::Float(float) => visitor.visit_f64(float.get()),
             Value::Text(text) => visitor.visit_string(text),
             Value::Bytes(bytes) => visitor.visit_byte_buf(bytes),

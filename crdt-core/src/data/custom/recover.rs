@@ -108,7 +108,7 @@ impl Search<'_> {
 
     /// Reads a corrected value, and corrects it further if that fails.
     fn attempt<T: Custom>(&mut self, value: Value) -> Step<T> {
-        let spell = Spell { floats_as_text: true, marks_structs: false };
+        let spell = Spell { floats_as_text: true, ..Spell::default() };
         match self.read::<T>(value.clone())? {
             Ok(read) if read.serialize(spell).is_ok_and(|written| written == *self.stored) => {
                 ControlFlow::Break(Some(read))

@@ -11,6 +11,7 @@ use serde::ser::{self, Serialize};
 use crate::Value;
 use crate::data::convert_error::ConvertError;
 use crate::data::custom::ITEM_ID;
+use crate::value::collections::map_value;
 use crate::value::number::Digits;
 use crate::value::{Fields, Float, wrap_some};
 
@@ -20,9 +21,21 @@ pub(crate) struct Spell {
     pub(crate) floats_as_text: bool,
     /// Tells structs from maps: each gets the field [`STRUCT`], and the fields that it skips.
     pub(crate) marks_structs: bool,
+    /// Sorts the items of each `HashSet`, whose order differs from process to process.
+    pub(crate) sorts_hash_sets: bool,
 }
 
 pub(crate) const STRUCT: &str = "\0struct";
+
+/// Returns whether a text of this type stands for a [`Float`].
+pub(super) fn is_float<T: ?Sized>() -> bool {
+    type_name::<T>() == type_name::<Digits>()
+}
+
+/// serde writes a hash set as any other sequence, so only the name of its type tells.
+fn is_hash_set<T>() -> bool {
+    type_name::<T>().split('<').next().is_some_and(|path| path.ends_with("::HashSet"))
+}
 
 /// The content of a variant, under its name.
 fn tagged(variant: Option<&'static str>, content: Value) -> Value {
@@ -90,7 +103,7 @@ impl ser::Serializer for Spell {
     /// A [`Float`] comes this way.
     fn collect_str<T: fmt::Display + ?Sized>(self, item: &T) -> Result<Value, ConvertError> {
         let text = item.to_string();
-        let is_float = !self.floats_as_text && type_name::<T>() == type_name::<Digits>();
+        let is_float = !self.floats_as_text && is_float::<T>();
         is_float.then(|| text.parse().ok()).flatten().map_or(Ok(Value::Text(text)), |number| self.serialize_f64(number))
     }
 
@@ -134,6 +147,14 @@ impl ser::Serializer for Spell {
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Items, ConvertError> {
         Ok(Items { spell: self, ..Items::default() })
+    }
+
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, items: I) -> Result<Value, ConvertError> {
+        let mut items: Vec<Value> = items.into_iter().map(|item| item.serialize(self)).collect::<Result<_, _>>()?;
+        if self.sorts_hash_sets && is_hash_set::<I>() {
+            items.sort();
+        }
+        Ok(Value::List(items))
     }
 
     fn serialize_tuple(self, _: usize) -> Result<Items, ConvertError> {
@@ -207,19 +228,8 @@ impl Pairs {
         Ok(())
     }
 
-    /// A record where the keys are names, each once; else pairs.
-    fn finish(mut self) -> Value {
-        self.pairs.sort();
-        let field = |(key, item): &(Value, Value)| match key {
-            Value::Text(name) => Some((name.clone(), item.clone())),
-            _ => None,
-        };
-        let fields: Option<Vec<_>> = self.pairs.iter().map(field).collect();
-        let content = match fields.and_then(Fields::ascending) {
-            Some(record) => Value::Record(record),
-            None => Value::List(self.pairs.into_iter().map(|(key, item)| Value::List([key, item].into())).collect()),
-        };
-        tagged(self.variant, content)
+    fn finish(self) -> Value {
+        tagged(self.variant, map_value(self.pairs))
     }
 }
 

@@ -63,6 +63,8 @@ impl From<String> for Part {
 }
 
 impl Element for Part {
+    const HAS_ONE_SPELLING: bool = true;
+
     fn to_value(&self) -> Value {
         Value::Null
     }
