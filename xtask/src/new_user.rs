@@ -2,7 +2,7 @@
 //!
 //! * The programs of the manual, and `new_user/product_surface.rs`, compile without a warning and run to their end.
 //!   Each `rust` block is a program. One that is marked `no_run` is only compiled, and one that a block `text,output` follows must
-//!   print that. The one that takes arguments runs as two processes.
+//!   print that. Those that take arguments run as several processes.
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
 //! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
 //! * The programs compile with only the dependencies and features that their guide names.
@@ -14,7 +14,7 @@ mod compiled_once;
 mod markdown;
 mod misuse;
 pub(crate) mod own_type;
-mod two_processes;
+mod processes;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -29,8 +29,9 @@ const EVERY_NODE_CALL: &str = "xtask/new_user/every_node_call.rs";
 const MISUSE: &str = "xtask/new_user/misuse";
 
 /// The first `toml` block of each that names one of our crates gives the dependencies: of the programs with `Documents` or without
-/// crdt-sync, and of all others.
-const PAGES_WITH_MANIFESTS: [&str; 2] = ["docs/guides/rust/documents.md", "crdt-sync/README.md"];
+/// crdt-sync, of those that `join` a group, and of all others.
+const PAGES_WITH_MANIFESTS: [&str; 3] =
+    ["docs/guides/rust/documents.md", "docs/tutorials/gossip.md", "crdt-sync/README.md"];
 
 /// The blocks of these pages are parts of larger programs, which [`own_type`] and the tests of `examples/service` check.
 const CHECKED_ELSEWHERE: [&str; 2] = [own_type::PAGE, "docs/guides/rust/service.md"];
@@ -73,20 +74,39 @@ pub(crate) fn run_programs() -> Checked {
     };
     let running = programs.iter().filter(|program| program.runs);
     let (talking, alone): (Vec<_>, Vec<_>) = running.partition(|one| one.source.contains("std::env::args"));
-    let [talking] = talking[..] else {
-        return Err(Failure::new("the manual has to show one program that takes arguments"));
+    let [gossiping, two_nodes] = talking[..] else {
+        return Err(Failure::new("the manual has to show two programs that take arguments"));
     };
+    let mut saved_in = None;
     for program in alone {
         // Programs of different pages may give their stores the same name.
         let own_folder = scratch(&format!("programs/{}", program.name))?;
-        let printed = run::output(command(program).current_dir(own_folder))
+        let printed = run::output(command(program).current_dir(&own_folder))
             .map_err(|failure| Failure::new(format!("{}: {failure}", program.name)))?;
+        if declaration(program).is_some() && declaration(program) == declaration(gossiping) {
+            saved_in = Some(own_folder);
+        }
         if program.output.as_ref().is_some_and(|shown| shown.trim_end() != printed.trim_end()) {
             return Err(Failure::new(format!("{} does not print what its page shows, but:\n{printed}", program.name)));
         }
     }
-    two_processes::agree(&|| command(talking))?;
+    processes::agree(&|| command(two_nodes))?;
+
+    // The tutorial on gossip goes on with the struct and the file of the first one.
+    let saved_in = saved_in.ok_or_else(|| Failure::new("the tutorials declare different structs"))?;
+    let expected = gossiping.output.as_ref().ok_or_else(|| Failure::new("the tutorial on gossip shows no output"))?;
+    let beside_the_file = || {
+        let mut command = command(gossiping);
+        command.current_dir(&saved_in);
+        command
+    };
+    processes::gossip(&beside_the_file, expected)?;
     Ok(Verdict::Passed)
+}
+
+/// The line with which a program declares its struct.
+fn declaration(program: &Program) -> Option<&str> {
+    program.source.lines().find(|line| line.starts_with("fields! { struct"))
 }
 
 pub(crate) fn misuse() -> Checked {
@@ -146,7 +166,7 @@ pub(crate) fn files() -> Result<Vec<PathBuf>, Failure> {
     .concat())
 }
 
-fn projects() -> Result<[Project; 3], Failure> {
+fn projects() -> Result<[Project; 4], Failure> {
     let surface = Project {
         dependencies: markdown::dependencies(PRODUCT_SURFACE_DEPENDENCIES, &run::root()).expect("it names crdt-core"),
         programs: vec![Program {
@@ -157,8 +177,10 @@ fn projects() -> Result<[Project; 3], Failure> {
         }],
     };
     let has_nodes = |program: &Program| program.source.contains("crdt_sync") && !program.source.contains("Documents");
-    let (with_nodes, others) = programs_of_manual()?.into_iter().partition(has_nodes);
-    Ok([project(PAGES_WITH_MANIFESTS[0], others)?, project(PAGES_WITH_MANIFESTS[1], with_nodes)?, surface])
+    let (with_nodes, others): (Vec<_>, _) = programs_of_manual()?.into_iter().partition(has_nodes);
+    let (joining, with_nodes) = with_nodes.into_iter().partition(|program| program.source.contains("Membership"));
+    let [of_others, of_joining, of_nodes] = PAGES_WITH_MANIFESTS;
+    Ok([project(of_others, others)?, project(of_joining, joining)?, project(of_nodes, with_nodes)?, surface])
 }
 
 fn project(page: &str, programs: Vec<Program>) -> Result<Project, Failure> {
@@ -207,7 +229,7 @@ fn libraries() -> Result<Vec<String>, Failure> {
     let artifacts = Artifacts::of(&mut programs::build_tests())?;
     let mut options =
         Vec::from_iter(artifacts.library_folders().iter().map(|it| format!("-Ldependency={}", it.display())));
-    for name in ["crdt_core", "crdt_sync", "serde", "serde_json"] {
+    for name in ["crdt_core", "crdt_sync", "serde", "serde_json", "tokio"] {
         options.push(format!("--extern={name}={}", artifacts.library(name)?.display()));
     }
     Ok(options)

@@ -1,4 +1,4 @@
-//! Two processes of a program that a reader of crdt-sync's README has copied: each with a store of its own, over TCP.
+//! Runs the programs of the manual that talk to each other, as several processes.
 
 use crate::run::{self, Failure, Outcome};
 use std::io::{BufRead as _, BufReader};
@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 const AGREE_WITHIN: Duration = Duration::from_mins(1);
 
-/// Runs both until they show the same, with what either wrote; kills both; runs them again on the same stores.
+/// Runs two processes of the program in crdt-sync's README until they show the same, with what either wrote. Then it
+/// kills both, and runs them again on the same stores.
 pub(super) fn agree(program: &dyn Fn() -> Command) -> Outcome {
     // The second time the notes of the first are seen, so they are written over; the amounts add up.
     both_show(program, ["milk", "eggs"], "1 eggs, 1 milk | from alice or from bob")?;
@@ -16,13 +17,24 @@ pub(super) fn agree(program: &dyn Fn() -> Command) -> Outcome {
 }
 
 fn both_show(program: &dyn Fn() -> Command, items: [&str; 2], expected: &str) -> Outcome {
-    let mut alice = Running::start(program(), ["alice", "listen", "127.0.0.1:0", items[0], "from alice"])?;
-    let address = alice.until(|line| line.strip_prefix("listening on ").map(str::to_owned))?;
-    let mut bob = Running::start(program(), ["bob", "connect", &address, items[1], "from bob"])?;
+    let mut alice = Running::start(program(), &["alice", "listen", "127.0.0.1:0", items[0], "from alice"])?;
+    let address = alice.address()?;
+    let mut bob = Running::start(program(), &["bob", "connect", &address, items[1], "from bob"])?;
     let expected = in_any_order(expected);
     for running in [&mut alice, &mut bob] {
         let shown = running.until(|line| (in_any_order(line) == expected).then(|| line.to_owned()))?;
         println!("{shown}");
+    }
+    Ok(())
+}
+
+/// Runs three processes of the tutorial on gossip, each of which knows only the one before, until all print `expected`.
+pub(super) fn gossip(program: &dyn Fn() -> Command, expected: &str) -> Outcome {
+    let mut jam = Running::start(program(), &["jam"])?;
+    let mut milk = Running::start(program(), &["milk", &jam.address()?])?;
+    let mut rye = Running::start(program(), &["rye", &milk.address()?])?;
+    for running in [&mut jam, &mut milk, &mut rye] {
+        running.until(|line| (line == expected.trim_end()).then_some(()))?;
     }
     Ok(())
 }
@@ -41,7 +53,7 @@ struct Running {
 }
 
 impl Running {
-    fn start(mut command: Command, arguments: [&str; 5]) -> Result<Self, Failure> {
+    fn start(mut command: Command, arguments: &[&str]) -> Result<Self, Failure> {
         command.args(arguments).stdout(Stdio::piped());
         println!("$ {}", run::spelled(&command));
         let mut child = command.spawn().map_err(|error| run::could_not_start(&command, &error))?;
@@ -55,6 +67,10 @@ impl Running {
             });
         }
         Ok(Self { child, said })
+    }
+
+    fn address(&mut self) -> Result<String, Failure> {
+        self.until(|line| line.strip_prefix("listening on ").map(str::to_owned))
     }
 
     /// Waits for a line.
