@@ -58,6 +58,12 @@ impl ReplicaId {
         self.low == other.low
     }
 
+    /// Numbers have the order of their ids, and are compared without a branch.
+    #[inline]
+    pub(crate) const fn number(self) -> u128 {
+        (self.high as u128) << 64 | self.low as u128
+    }
+
     pub(crate) const fn words(self) -> (u64, u64) {
         (self.high, self.low)
     }
@@ -66,7 +72,7 @@ impl ReplicaId {
     #[inline]
     #[must_use]
     pub const fn to_bytes(self) -> [u8; 16] {
-        ((self.high as u128) << 64 | self.low as u128).to_be_bytes()
+        self.number().to_be_bytes()
     }
 
     /// Returns whether this is the writer of a seed or of a migration, or the id of ones under which both are drafted.

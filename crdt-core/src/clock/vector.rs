@@ -6,7 +6,8 @@ use core::hash::{Hash, Hasher};
 
 use crate::clock::dot::COUNTER_MAX;
 use crate::clock::writer::Author;
-use crate::collections::ordered::{At, Ordered};
+use crate::collections::ordered::{At, Chunk, Ordered};
+use crate::collections::sort::Sort as _;
 use crate::{Merge, ReplicaId};
 
 /// A version vector: for each replica, how many of its events were seen without a gap (Parker et al. 1983). A missing
@@ -55,16 +56,18 @@ impl VersionVector {
     }
 
     /// Returns how many events of a replica were seen without a gap.
+    #[inline]
     #[must_use]
     pub fn get(&self, replica: ReplicaId) -> u64 {
         self.entries.get(self.position(replica)).filter(|(found, _)| *found == replica).map_or(0, |(_, count)| *count)
     }
 
     /// Where the entry of a replica lies, or would go.
+    #[inline]
     fn position(&self, replica: ReplicaId) -> At {
         match self.entries.get(self.recent) {
             Some((found, _)) if *found == replica => self.recent,
-            _ => self.entries.find(|(other, _)| *other < replica),
+            _ => self.entries.find(|entry| key(entry) < replica.number()),
         }
     }
 
@@ -110,7 +113,7 @@ impl VersionVector {
     /// # Panics
     /// If `count` is above [`COUNTER_MAX`].
     pub fn raise(&mut self, replica: ReplicaId, count: u64) -> bool {
-        assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
+        assert_countable(count);
         self.recent = self.position(replica);
         match self.entries.get_mut(self.recent) {
             Some((found, mine)) if *found == replica => keep_greater(mine, count),
@@ -123,8 +126,19 @@ impl VersionVector {
     }
 
     /// Iterates over the entries above 0, ordered by replica.
+    #[inline]
     pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, u64)> + '_ {
         self.entries.iter().copied()
+    }
+
+    /// Makes a version of entries that ascend by replica, and whose counts are those of dots.
+    pub(crate) fn from_sorted(entries: Chunk<Entry>) -> Self {
+        Self { entries: Ordered::from_sorted(entries), recent: At::default() }
+    }
+
+    /// How many replicas have an entry.
+    pub(crate) fn replica_count(&self) -> usize {
+        self.entries.len()
     }
 
     /// Returns whether no event was seen.
@@ -146,10 +160,9 @@ impl VersionVector {
 
     /// Whether this version has seen all that the other has, and whether the other has seen all of this one.
     fn cover_each_other(&self, other: &Self) -> (bool, bool) {
-        let covers = |left: &Self, right: &Self| right.iter().all(|(replica, count)| count <= left.get(replica));
         match self.entries.len().cmp(&other.entries.len()) {
-            Ordering::Less => (false, covers(other, self)),
-            Ordering::Greater => (covers(self, other), false),
+            Ordering::Less => (false, other.covers(self)),
+            Ordering::Greater => (self.covers(other), false),
             // Only if both have the same replicas can one cover the other, and that takes no search.
             Ordering::Equal => match (self.entries.as_slice(), other.entries.as_slice()) {
                 (Some(mine), Some(theirs)) => cover_in_turn(mine.iter().zip(theirs)),
@@ -157,9 +170,33 @@ impl VersionVector {
             },
         }
     }
+
+    /// Whether this version has seen all that the other has. It walks both side by side, and searches only to get past
+    /// replicas that the other lacks.
+    fn covers(&self, other: &Self) -> bool {
+        let mut mine = self.entries.iter();
+        other.entries.iter().all(|theirs| {
+            let mut found = mine.next();
+            if found.is_some_and(|entry| key(entry) < key(theirs)) {
+                mine = self.entries.iter_from(self.entries.find(|entry| key(entry) < key(theirs)));
+                found = mine.next();
+            }
+            found.is_some_and(|(replica, count)| *replica == theirs.0 && *count >= theirs.1)
+        })
+    }
 }
 
 type Entry = (ReplicaId, u64);
+
+#[inline]
+fn key((replica, _): &Entry) -> u128 {
+    replica.number()
+}
+
+#[inline]
+fn assert_countable(count: u64) {
+    assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
+}
 
 /// Whether the first entry of each pair covers the second, and whether the second covers the first.
 fn cover_in_turn<'e>(pairs: impl Iterator<Item = (&'e Entry, &'e Entry)>) -> (bool, bool) {
@@ -212,24 +249,39 @@ impl PartialOrd for VersionVector {
 
 impl FromIterator<(ReplicaId, u64)> for VersionVector {
     fn from_iter<I: IntoIterator<Item = (ReplicaId, u64)>>(entries: I) -> Self {
-        let mut version = Self::new();
-        for (replica, count) in entries {
-            version.raise(replica, count);
+        let entries = entries.into_iter();
+        let mut all = Chunk::with_capacity(entries.size_hint().0);
+        for (replica, count) in entries.filter(|(_, count)| *count > 0) {
+            assert_countable(count);
+            all.push((replica, count));
         }
-        version
+
+        if let Chunk::More(all) = &mut all {
+            all.order_by_key(key);
+            // Of a replica that is named twice, the greater count stays.
+            all.dedup_by(|(replica, count), (same, kept)| {
+                if replica == same {
+                    keep_greater(kept, *count);
+                }
+                replica == same
+            });
+            all.shrink_to_fit();
+        }
+        Self::from_sorted(all)
     }
 }
 
 impl Merge<&VersionVector> for VersionVector {
     fn merge(&mut self, other: &VersionVector) -> bool {
-        let mut theirs = other.iter().peekable();
         let mut grew = false;
-        // Mostly both have the same replicas. As far as they do, it takes no search.
-        for (replica, mine) in self.entries.chunks_mut().flatten() {
-            let Some((_, count)) = theirs.next_if(|(same, _)| same == replica) else { break };
-            grew |= keep_greater(mine, count);
+        let new = self.entries.join_matching(&other.entries, key, |mine, theirs| {
+            grew |= keep_greater(&mut mine.1, theirs.1);
+        });
+        if new.is_empty() {
+            return grew;
         }
-        theirs.fold(grew, |grew, (replica, count)| self.raise(replica, count) | grew)
+        self.entries.insert_unmatched(&new, key);
+        true
     }
 }
 

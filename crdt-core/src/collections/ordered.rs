@@ -1,5 +1,7 @@
 //! Items in order, for rows that grow with the data.
 
+mod merge;
+
 use crate::collections::small::vec::OneOrMore;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -23,7 +25,8 @@ pub(crate) struct Ordered<T> {
     last: Chunk<T>,
 }
 
-type Chunk<T> = OneOrMore<T, 1>;
+/// Items in one piece. A single one needs no allocation.
+pub(crate) type Chunk<T> = OneOrMore<T, 1>;
 
 /// Where an item lies, or would be put in. It holds until the next change.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -51,6 +54,7 @@ impl<T> Ordered<T> {
     }
 
     /// Costs a look at each chunk.
+    #[inline]
     pub(crate) fn len(&self) -> usize {
         self.before().iter().map(|chunk| chunk.len()).sum::<usize>() + self.last.len()
     }
@@ -74,6 +78,7 @@ impl<T> Ordered<T> {
         }
     }
 
+    #[inline]
     pub(crate) fn iter(&self) -> Items<'_, T> {
         Items { front: [].iter(), chunks: self.before().iter(), back: self.last.iter() }
     }
@@ -86,10 +91,6 @@ impl<T> Ordered<T> {
     /// The items, a chunk at a time: a loop over a slice is faster than one over [`Items`].
     pub(crate) fn chunks(&self) -> impl Iterator<Item = &[T]> {
         self.before().iter().chain([&self.last]).map(Chunk::as_slice)
-    }
-
-    pub(crate) fn chunks_mut(&mut self) -> impl Iterator<Item = &mut [T]> {
-        self.before.iter_mut().flat_map(|before| before.iter_mut()).chain([&mut self.last]).map(Chunk::as_mut_slice)
     }
 
     /// The items from this one on.
@@ -381,6 +382,11 @@ impl<'o, T> Iterator for Items<'o, T> {
                 None => return self.back.next(),
             }
         }
+    }
+
+    #[inline]
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.front.len() + self.back.len(), None)
     }
 }
 

@@ -5,6 +5,7 @@
 mod flagged;
 mod parts;
 mod single;
+mod version;
 
 use alloc::vec::Vec;
 
@@ -13,7 +14,7 @@ use crate::codec::{Checked, DecodeError, DecodeErrorKind, DecodeLimits, Decoder,
 use crate::state::causal::{Invalid, Summary};
 use crate::state::entries::Entries;
 use crate::state::store::DotStore;
-use crate::{Causal, Delta, ReplicaId, VersionVector};
+use crate::{Causal, Delta, ReplicaId};
 
 /// 0xC, the format; 1, its version.
 const FORMAT: u8 = 0xC1;
@@ -133,18 +134,41 @@ pub(crate) fn write(
     to.into_bytes()
 }
 
-/// Writes the header of a buffer: its format, its form and its ids.
+/// Encodes a buffer with one row for each of `count` ascending ids. The rows follow in that order, so `body` gets no
+/// table in which to look ids up.
+pub(crate) fn write_rows(
+    form: Form,
+    count: usize,
+    ids: impl Iterator<Item = ReplicaId>,
+    body: impl FnOnce(&mut Encoder<'_>),
+) -> Vec<u8> {
+    let no_ids = Ids::default();
+    // Room for an id and a few small numbers in each row.
+    let mut to = Encoder::append_to(Vec::with_capacity(16 + 22 * count), &no_ids);
+    write_header(form, count, ids, &mut to);
+    body(&mut to);
+    to.out[0] = FORMAT & 0xf0 | to.version();
+    to.into_bytes()
+}
+
+/// Makes an encoder that has written the header of a buffer.
 fn begin(form: Form, table: &Ids) -> Encoder<'_> {
     let mut to = Encoder::new(table);
+    write_header(form, table.len(), table.as_slice().iter().copied(), &mut to);
+    to
+}
+
+/// Writes the header of a buffer: its format, its form and its `count` ids.
+#[inline]
+fn write_header(form: Form, count: usize, ids: impl Iterator<Item = ReplicaId>, to: &mut Encoder<'_>) {
     to.byte(FORMAT);
-    to.byte((form as u8) << 5 | table.len().min(MANY_IDS) as u8);
-    if table.len() >= MANY_IDS {
-        to.varint((table.len() - MANY_IDS) as u64);
+    to.byte((form as u8) << 5 | count.min(MANY_IDS) as u8);
+    if count >= MANY_IDS {
+        to.varint((count - MANY_IDS) as u64);
     }
-    for id in table.as_slice() {
+    for id in ids {
         to.raw(&id.to_bytes());
     }
-    to
 }
 
 /// Reads a buffer of one of these forms. With `checks_spelling`, its ids must ascend, and `body` must check that the
@@ -435,16 +459,6 @@ impl Canonical for DotSet {
 
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         read(bytes, limits, checks_spelling, &[Form::Dots], |_, from| from.dot_set())
-    }
-}
-
-impl Canonical for VersionVector {
-    fn encode(&self) -> Vec<u8> {
-        write(Form::Version, self.iter().map(|(replica, _)| replica), |to| to.dot_set(&DotSet::from(self)))
-    }
-
-    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
-        read(bytes, limits, checks_spelling, &[Form::Version], |_, from| from.dot_set().map(|set| set.version()))
     }
 }
 

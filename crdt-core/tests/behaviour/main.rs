@@ -37,6 +37,7 @@ mod sample;
 mod scenarios;
 mod sequences;
 mod serde;
+mod sorted_lists;
 mod specification;
 mod state_based;
 mod textbook;

@@ -1,8 +1,9 @@
 //! Stands in for `SmallVec`. Sets of dots use it in all builds: with one item, it is faster to make, read and drop.
 
 use alloc::vec::{self, Vec};
+use core::iter::Chain;
 use core::ops::{Deref, DerefMut, RangeBounds};
-use core::{mem, slice};
+use core::{mem, option, slice};
 
 /// One item needs no allocation, whatever `N` is. More lie in a `Vec`, which grows by the same code for all types.
 pub enum OneOrMore<T, const N: usize> {
@@ -174,25 +175,14 @@ impl<T, const N: usize> FromIterator<T> for OneOrMore<T, N> {
     }
 }
 
-#[derive(Clone)]
-pub struct IntoIter<T>(Option<T>, vec::IntoIter<T>);
-
-impl<T> Iterator for IntoIter<T> {
-    type Item = T;
-
-    fn next(&mut self) -> Option<T> {
-        self.0.take().or_else(|| self.1.next())
-    }
-}
-
 impl<T, const N: usize> IntoIterator for OneOrMore<T, N> {
     type Item = T;
-    type IntoIter = IntoIter<T>;
+    type IntoIter = Chain<option::IntoIter<T>, vec::IntoIter<T>>;
 
     fn into_iter(self) -> Self::IntoIter {
         match self {
-            One(item) => IntoIter(Some(item), vec::IntoIter::default()),
-            More(items) => IntoIter(None, items.into_iter()),
+            One(item) => Some(item).into_iter().chain(Vec::new()),
+            More(items) => None.into_iter().chain(items),
         }
     }
 }

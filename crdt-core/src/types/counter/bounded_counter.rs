@@ -13,7 +13,7 @@ mod reclaim;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::totals::{Part, Total, Totals, is_totals};
+use super::totals::{Part, Row, Total, Totals, is_totals, read_part};
 use crate::clock::dot::Dot;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::collections::ordered::Ordered;
@@ -195,12 +195,10 @@ impl Total for Rights {
         }
     }
 
-    fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let minted = from.column::<u64>(count)?;
-        let spent = from.column::<u64>(count)?;
-        let mut rows = Vec::new();
-        for (minted, spent) in minted.into_iter().zip(spent) {
-            let mut rights = Self { minted, spent, ..Self::default() };
+    fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        read_part(rows, from, |rights| &mut rights.minted)?;
+        read_part(rows, from, |rights| &mut rights.spent)?;
+        for Row { total: rights, .. } in rows {
             let mut before = None;
             for _ in 0..from.count(17)? {
                 let replica = ReplicaId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"));
@@ -214,9 +212,8 @@ impl Total for Rights {
                 before = Some((is_reclaimed, replica));
                 rights.amounts_mut(is_reclaimed).push((replica, amount));
             }
-            rows.push(rights);
         }
-        Ok(rows)
+        Ok(())
     }
 }
 

@@ -1,8 +1,6 @@
 //! The counter that goes up and down.
 
-use alloc::vec::Vec;
-
-use super::totals::{Part, Total, Totals, is_totals};
+use super::totals::{Part, Row, Total, Totals, is_totals, read_part};
 use crate::clock::dot_set::DotSet;
 use crate::clock::writer::Author;
 use crate::codec::{DecodeError, Decoder, Encoder};
@@ -82,6 +80,7 @@ impl Total for UpDown {
         *sum += if part == Part::Up { change } else { -change };
     }
 
+    #[inline]
     fn join(&mut self, other: &Self) -> bool {
         self.up.join(&other.up) | self.down.join(&other.down)
     }
@@ -95,10 +94,9 @@ impl Total for UpDown {
         to.unsigned(totals.len(), |at| totals[at].down);
     }
 
-    fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let up = from.column::<u64>(count)?;
-        let down = from.column::<u64>(count)?;
-        Ok(up.into_iter().zip(down).map(|(up, down)| Self { up, down }).collect())
+    fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        read_part(rows, from, |total| &mut total.up)?;
+        read_part(rows, from, |total| &mut total.down)
     }
 }
 

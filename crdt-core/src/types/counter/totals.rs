@@ -2,19 +2,18 @@
 //!
 //! Outside a `Causal`, a counter *stands alone*. Its rows then have no dots, and merge by the maximum of each part.
 
+mod bytes;
 mod parts;
 
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 
 use crate::ReplicaId;
 use crate::clock::dot::{Dot, DotRun};
-use crate::codec::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
-use crate::collections::nested::Nested as _;
+use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
-use crate::state::bytes::{Form, read, write};
 use crate::state::query::{Moves, Query, Reissue, Undoing};
+pub(super) use bytes::read_part;
 pub(super) use parts::Part;
 use parts::Parts;
 
@@ -59,7 +58,8 @@ pub(super) trait Total: Clone + PartialEq + Default {
 
     fn write_column(totals: &[&Self], to: &mut Encoder<'_>);
 
-    fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError>;
+    /// Reads what `write_column` wrote, into rows whose totals are empty.
+    fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError>;
 }
 
 impl Total for u64 {
@@ -80,6 +80,7 @@ impl Total for u64 {
         *sum += change;
     }
 
+    #[inline]
     fn join(&mut self, other: &Self) -> bool {
         let grew = *other > *self;
         *self = (*self).max(*other);
@@ -94,8 +95,8 @@ impl Total for u64 {
         to.unsigned(totals.len(), |at| *totals[at]);
     }
 
-    fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        from.column(count)
+    fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        read_part(rows, from, |total| total)
     }
 }
 
@@ -119,17 +120,28 @@ pub(super) struct Totals<T: Total> {
 
 /// The totals of one replica, such as its increments and its decrements.
 #[derive(Clone)]
-struct Row<T> {
+pub(super) struct Row<T> {
     replica: ReplicaId,
     /// The counter of its dot; 0 where it has none.
     counter: u64,
-    total: T,
+    pub(super) total: T,
 }
 
 impl<T> Row<T> {
     #[inline]
     fn key(&self) -> (ReplicaId, u64) {
         (self.replica, self.counter)
+    }
+
+    /// The key of a row without a dot, which is the only one of its replica.
+    #[inline]
+    fn key_alone(&self) -> u128 {
+        self.replica.number()
+    }
+
+    #[inline]
+    fn has_dot(&self) -> bool {
+        self.counter != 0
     }
 }
 
@@ -151,6 +163,10 @@ fn change<T: Total, R>(Row { replica, total, .. }: &mut Row<T>, sum: &mut T::Sum
 /// Joins another total into a row, at the cost of the other one.
 #[inline]
 fn join<T: Total>(row: &mut Row<T>, sum: &mut T::Sum, other: &T) -> bool {
+    // Most rows of two states are equal.
+    if row.total == *other {
+        return false;
+    }
     other.each_part(|part, amount| {
         T::book(sum, row.replica, part, amount.saturating_sub(row.total.amount(part)).into())
     });
@@ -213,25 +229,41 @@ impl<T: Total> Totals<T> {
         self.find_alone(replica)
     }
 
-    #[cold]
     #[inline(never)]
     fn find_alone(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
         // Mostly the same replica counts again.
         if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
             return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
         }
-        let mut at = self.position(replica, 0);
-        // A row without a dot is the only one of its replica.
-        if self.rows.get(at).is_none_or(|row| row.key() != (replica, 0)) {
-            let total = self.of(replica);
-            for dot in self.dots_of(replica) {
-                self.prune(dot);
+
+        let find = |rows: &Ordered<Row<T>>| rows.find(|row| row.key_alone() < replica.number());
+        let mut at = find(&self.rows);
+        match self.rows.get(at).filter(|row| row.replica == replica) {
+            // A row without a dot is the only one of its replica.
+            Some(row) if !row.has_dot() => {}
+            Some(_) => {
+                self.drop_dots_of(replica);
+                at = find(&self.rows);
             }
-            self.insert(Row { replica, counter: 0, total });
-            at = self.position(replica, 0);
+            // An empty total leaves the sum as it is.
+            None => {
+                self.rows.insert(at, Row { replica, counter: 0, total: T::default() });
+                at = find(&self.rows);
+            }
         }
+
         self.recent = at;
         (self.rows.get_mut(at).expect("the row is there now"), &mut self.sum)
+    }
+
+    /// Replaces the rows of a replica by one that stands alone.
+    #[cold]
+    fn drop_dots_of(&mut self, replica: ReplicaId) {
+        let total = self.of(replica);
+        for dot in self.dots_of(replica) {
+            self.prune(dot);
+        }
+        self.insert(Row { replica, counter: 0, total });
     }
 
     fn insert(&mut self, row: Row<T>) {
@@ -317,45 +349,34 @@ impl<T: Total> Totals<T> {
             return self.join_alone(delta);
         }
 
-        // Both are sorted by replica, and stored in chunks. Walk them side by side, and join matching rows in place.
-        let mut grew = false;
-        // Rows that are new here, or whose counterpart still has a dot from a causal store, are joined afterwards, as
-        // that changes the chunks.
-        let mut unmatched = Vec::new();
-        let mut chunks = self.rows.chunks_mut();
-        let mut mine: &mut [Row<T>] = &mut [];
-        for mut theirs in other.rows.chunks() {
-            while let Some(next) = theirs.first() {
-                // Skip the chunks here that end before the next row of `other`.
-                while mine.last().is_none_or(|last| last.replica < next.replica)
-                    && let Some(chunk) = chunks.next()
-                {
-                    mine = chunk;
-                }
-
-                let from = mine.iter().take_while(|row| row.replica < next.replica).count();
-                // Mostly both have the same replicas from here on. Join rows pairwise until the replicas differ, or the
-                // row here has a dot, which is a counter other than 0.
-                let mut matched = 0;
-                for (mine, theirs) in mine[from..].iter_mut().zip(theirs) {
-                    if mine.key() != (theirs.replica, 0) {
-                        break;
-                    }
-                    grew |= join(mine, &mut self.sum, &theirs.total);
-                    matched += 1;
-                }
-
-                if matched == 0 {
-                    unmatched.push(next);
-                }
-
-                mine = &mut mine[from + matched..];
-                theirs = &theirs[matched.max(1)..];
-            }
+        if self.is_empty() && !other.rows.iter().any(Row::has_dot) {
+            *self = other.clone();
+            return self.rows.iter().any(|row| row.total != T::default());
         }
 
-        drop(chunks);
-        unmatched.into_iter().fold(grew, |grew, row| self.join_alone(row) | grew)
+        let mut grew = false;
+        let mut has_dots = false;
+        let new = self.rows.join_matching(&other.rows, Row::key_alone, |mine, theirs| {
+            if mine.has_dot() || theirs.has_dot() {
+                has_dots = true;
+            } else {
+                grew |= join(mine, &mut self.sum, &theirs.total);
+            }
+        });
+
+        // A counter that was copied out of a causal store may have several rows of one replica.
+        if has_dots || new.iter().any(|row| row.has_dot()) {
+            return other.rows.iter().fold(grew, |grew, row| self.join_alone(row) | grew);
+        }
+
+        if !new.is_empty() {
+            for row in &new {
+                row.total.add_to(row.replica, &mut self.sum, 1);
+                grew |= row.total != T::default();
+            }
+            self.rows.insert_unmatched(&new, Row::key_alone);
+        }
+        grew
     }
 
     fn join_alone(&mut self, row: &Row<T>) -> bool {
@@ -390,81 +411,6 @@ impl<T: Total> Totals<T> {
         let parts = self.parts.as_deref().map_or(0, Parts::heap_bytes);
         self.rows.heap_bytes() + parts + T::heap_bytes(&mut self.rows.iter().map(|row| &row.total), &self.sum)
     }
-
-    /// Encodes several stores: the dots of all rows, and then their totals as one column.
-    pub(super) fn encode_many<'s>(stores: impl Iterator<Item = &'s Self> + Clone, to: &mut Encoder<'_>)
-    where
-        T: 's,
-    {
-        let dots_of = |store: &'s Self| store.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter));
-        to.dots(stores.clone().map(dots_of), ENTRIES_PER_BYTE);
-        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).collect();
-        T::write_column(&totals, to);
-    }
-
-    /// Decodes `count` stores that [`encode_many`](Self::encode_many) wrote.
-    pub(super) fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        // Each dot is followed by a total of at least one byte, which bounds how many dots the bytes may claim.
-        let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
-        let row_count = dots.iter().map(|dots| dots.len()).sum();
-        let mut totals = T::read_column(row_count, from)?.into_iter();
-        let store = |dots: SmallVec<Dot, 1>| {
-            let mut store = Self::default();
-            for (dot, total) in dots.into_iter().zip(totals.by_ref()) {
-                store.graft(dot, total);
-            }
-            store
-        };
-        Ok(dots.into_iter().map(store).collect())
-    }
-
-    /// Encodes a counter that stands outside a `Causal`. It needs no dots: the table of ids lists the replicas, and one
-    /// total follows for each.
-    pub(super) fn encode_alone(&self, kind: Kind) -> Vec<u8> {
-        write(Form::Plain, self.rows.iter().map(|row| row.replica), |to| {
-            if self.rows.is_empty() {
-                return to.byte(0);
-            }
-            to.byte(kind.code());
-            let totals: Vec<T> = self.each().map(|(_, total)| total).collect();
-            T::write_column(&totals.iter().collect::<Vec<_>>(), to);
-        })
-    }
-
-    /// Decodes what `encode_alone` wrote for a counter of this kind. A single 0 stands for an empty counter. Fails for
-    /// another kind, and unless the ids ascend and each has counted something, so that a counter has only one encoding.
-    pub(super) fn read_alone(
-        kind: Kind,
-        bytes: &[u8],
-        limits: DecodeLimits,
-        checks_spelling: bool,
-    ) -> Result<Self, DecodeError> {
-        read(bytes, limits, checks_spelling, &[Form::Plain], |_, from| {
-            let mut totals = Self::default();
-            if from.peek() == Some(0) {
-                from.byte()?;
-                return Ok(totals);
-            }
-            if from.kind()? != kind {
-                return Err(from.error(DecodeErrorKind::OtherKind));
-            }
-
-            let ids = from.ids().to_vec();
-            for (replica, total) in ids.iter().zip(T::read_column(ids.len(), from)?) {
-                // Who has counted nothing has no row.
-                if total == T::default() {
-                    return Err(from.error(DecodeErrorKind::NotCanonical));
-                }
-                total.add_to(*replica, &mut totals.sum, 1);
-                totals.rows.push(Row { replica: *replica, counter: 0, total });
-            }
-
-            if !ids.is_sorted() {
-                return Err(from.error(DecodeErrorKind::NotCanonical));
-            }
-            Ok(totals)
-        })
-    }
 }
 
 /// Equal totals count equally for each replica, whatever dots they stand under.
@@ -496,6 +442,8 @@ macro_rules! is_totals {
             type Cursor<'a> = $crate::Edit<'a, Self>;
 
             const KIND: $crate::codec::Kind = $crate::codec::Kind::$counter;
+
+            const CHECKS_SPELLING: bool = true;
 
             $crate::types::apply::plain_methods!();
 
@@ -559,8 +507,9 @@ macro_rules! is_totals {
                 self.totals.encode_alone(<Self as $crate::dot_store::DotStore>::KIND)
             }
 
-            fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits, checks_spelling: bool) -> Result<Self, $crate::DecodeError> {
-                Totals::read_alone(<Self as $crate::dot_store::DotStore>::KIND, bytes, limits, checks_spelling).map(|totals| Self { totals: $crate::collections::small::large(totals) })
+            fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits, _: bool) -> Result<Self, $crate::DecodeError> {
+                let totals = Totals::read_alone(<Self as $crate::dot_store::DotStore>::KIND, bytes, limits)?;
+                Ok(Self { totals: $crate::collections::small::large(totals) })
             }
         }
 
