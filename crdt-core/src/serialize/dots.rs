@@ -4,7 +4,9 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use serde::de::{Error, SeqAccess, Visitor};
+use serde::ser::SerializeSeq;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use uuid::Uuid;
 
 use crate::clock::dot::{COUNTER_MAX, Dot};
 use crate::clock::dot_set::DotSet;
@@ -14,7 +16,10 @@ use crate::{ReplicaId, VersionVector};
 
 impl Serialize for ReplicaId {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        if to.is_human_readable() { to.collect_str(self) } else { to.serialize_bytes(&self.to_bytes()) }
+        if !to.is_human_readable() {
+            return to.serialize_bytes(&self.to_bytes());
+        }
+        to.serialize_str(Uuid::from(*self).hyphenated().encode_lower(&mut Uuid::encode_buffer()))
     }
 }
 
@@ -117,17 +122,21 @@ impl<'de> Deserialize<'de> for DotSet {
 
 impl Serialize for VersionVector {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        self.iter().collect::<Vec<_>>().serialize(to)
+        let mut entries = to.serialize_seq(Some(self.replica_count()))?;
+        for entry in self.iter() {
+            entries.serialize_element(&entry)?;
+        }
+        entries.end()
     }
 }
 
 impl<'de> Deserialize<'de> for VersionVector {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let mut version = VersionVector::new();
-        for (replica, count) in Vec::<(ReplicaId, u64)>::deserialize(from)? {
-            version.raise(replica, counted(count)?);
+        let entries = Vec::<(ReplicaId, u64)>::deserialize(from)?;
+        for (_, count) in &entries {
+            counted::<D::Error>(*count)?;
         }
-        Ok(version)
+        Ok(entries.into_iter().collect())
     }
 }
 

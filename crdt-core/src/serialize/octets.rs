@@ -5,11 +5,10 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 use core::marker::PhantomData;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 use serde::ser::Serializer;
-
-/// The 64 digits of base64url (RFC 4648, section 5): fit for URLs and file names as they are.
-const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /// How much room a sequence that claims a length gets before it has shown its items.
 const CLAIMED_MAX: usize = 4096;
@@ -65,43 +64,14 @@ impl<'de, T, E: Display, F: FnOnce(&[u8]) -> Result<T, E>> Visitor<'de> for Octe
     }
 }
 
+/// Spells bytes in base64url (RFC 4648, section 5) without padding: fit for URLs and file names as it is.
 fn base64(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for chunk in bytes.chunks(3) {
-        let bits = chunk.iter().fold(0u32, |bits, byte| bits << 8 | u32::from(*byte)) << (8 * (3 - chunk.len()));
-        let digits = (0..=chunk.len()).map(|at| DIGITS[(bits >> (18 - 6 * at) & 63) as usize]);
-        text.extend(digits.map(char::from));
-    }
-    text
+    URL_SAFE_NO_PAD.encode(bytes)
 }
 
 /// `None` for a character that is no digit, a length that is none, and spare bits that are set: one spelling only.
 fn from_base64(text: &str) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(text.len() / 4 * 3 + 2);
-    for chunk in text.as_bytes().chunks(4) {
-        let mut bits = 0u32;
-        for digit in chunk {
-            bits = bits << 6 | u32::from(value_of(*digit)?);
-        }
-        let len = chunk.len() * 6 / 8;
-        let spare = chunk.len() * 6 - len * 8;
-        if len == 0 || bits & ((1 << spare) - 1) != 0 {
-            return None;
-        }
-        bytes.extend_from_slice(&(bits >> spare).to_be_bytes()[4 - len..]);
-    }
-    Some(bytes)
-}
-
-const fn value_of(digit: u8) -> Option<u8> {
-    Some(match digit {
-        b'A'..=b'Z' => digit - b'A',
-        b'a'..=b'z' => digit - b'a' + 26,
-        b'0'..=b'9' => digit - b'0' + 52,
-        b'-' => 62,
-        b'_' => 63,
-        _ => return None,
-    })
+    URL_SAFE_NO_PAD.decode(text).ok()
 }
 
 #[cfg(test)]
@@ -127,7 +97,7 @@ mod tests {
 
     #[test]
     fn bytes_have_one_spelling() {
-        for text in ["Z", "Zh", "Zm9", "Zm9vY", "Zg==", "+/8", "Zm 8", "é"] {
+        for text in ["Z", "Zh", "Zm9", "Zm9vY", "Zg==", "Zg=", "Zm8=", "Zm9v=", "=", "Zm9v\n", "+/8", "Zm 8", "é"] {
             assert_eq!(from_base64(text), None, "{text}");
         }
     }

@@ -65,6 +65,13 @@ impl Visitor<'_> for IntVisitor {
         i128::try_from(int).map(Int).map_err(|_| E::custom(DecodeErrorKind::TooLarge))
     }
 
+    /// MessagePack has no integers of 128 bits, and writes their bytes. These arrive here if serde has set them aside, as
+    /// it does in a tagged enum or a flattened struct.
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Int, E> {
+        let bytes = bytes.try_into().map_err(|_| E::invalid_length(bytes.len(), &self))?;
+        Ok(Int(i128::from_be_bytes(bytes)))
+    }
+
     fn visit_str<E: Error>(self, text: &str) -> Result<Int, E> {
         text.parse().map(Int).map_err(E::custom)
     }
