@@ -37,7 +37,7 @@ pub use crate::state::marks::KeyMark;
 pub use crate::state::rows::RowReader;
 pub use crate::types::counter::bounded_counter::Rights;
 pub use crate::types::record::columns::{Columns, read as read_columns};
-pub use crate::types::record::fields::{RemovableField, field_name};
+pub use crate::types::record::fields::{Field, FitField, field_name};
 #[cfg(not(crdt_small))]
 pub use crate::types::record::originals::{FieldName, Original, decode_field};
 pub use alloc::{boxed::Box, vec::Vec};

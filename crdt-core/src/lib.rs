@@ -200,6 +200,33 @@ pub use codec::DecodeError;
 ///
 #[cfg(feature = "derive")]
 pub use crdt_core_derive::Crdt;
+/// Merges a struct field by field (feature `derive`). It takes named fields, tuple structs and generic parameters.
+///
+/// ```
+/// use std::collections::HashMap;
+/// use crdt_core::textbook::*;
+///
+/// #[derive(Clone, Default, Merge)]
+/// struct Board {
+///     votes: HashMap<String, GCounter>,
+///     tags: Causal<OrSet<String>>,
+///     record: Max<u32>,
+/// }
+///
+/// let (mut here, mut there) = (Board::default(), Board::default());
+/// there.tags.insert(&mut Writer::random(), "tea");
+/// assert!(here.merge(&there));
+/// assert!(!here.merge(there));                                       // nothing new
+/// assert!(here.tags.contains("tea"));
+/// ```
+///
+/// The struct merges by value, and also by reference if each of its fields does. If this crate is not at `::crdt_core`, name it
+/// with `#[crdt(crate = "crdt_sync::crdt_core")]`.
+///
+/// **Choose** [`fields!`] for a struct that is to be stored or gossiped. It has an encoding, and an edit sends only what it changes.
+///
+#[cfg(feature = "derive")]
+pub use crdt_core_derive::Merge;
 #[cfg(feature = "serde")]
 pub use data::custom::Custom;
 pub use error::EditError;

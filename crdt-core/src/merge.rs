@@ -1,13 +1,14 @@
 //! The [`Merge`] trait, and the plain lattices.
 
-use alloc::collections::btree_map::Entry;
-use alloc::collections::{BTreeMap, BTreeSet};
+mod collections;
 
 /// Merges another value into this one.
 ///
 /// Merging is idempotent, commutative and associative. Values may be merged in any order, in any grouping and more than
 /// once, and the result is the same. So replicas that have seen the same edits agree (Shapiro et al., *Conflict-free
 /// Replicated Data Types*, 2011). Merging valid values cannot fail.
+///
+/// A struct whose fields merge takes `#[derive(Merge)]` (feature `derive`).
 ///
 /// The module `laws` (feature `laws`) tests these properties for any type. To store and sync a type of your own, make it a
 /// field with `Merged` (feature `serde`).
@@ -25,7 +26,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
     message = "`{Rhs}` cannot be merged into `{Self}`",
     label = "cannot be merged",
     note = "only values of one type merge: a state with states and deltas of that type, by value or by reference",
-    note = "a type of your own, as in a `Merged`, needs `impl Merge` with `fn merge(&mut self, other: Self) -> bool`"
+    note = "a type of your own, as in a `Merged`, needs `impl Merge` with `fn merge(&mut self, other: Self) -> bool`, or `#[derive(Merge)]` (feature `derive`) if all its fields merge",
+    note = "a plain value has no rule for conflicts: put it into a `Max`, a `Min` or an `LwwRegister`"
 )]
 pub trait Merge<Rhs = Self> {
     /// Merges `rhs` into `self`. Returns true if and only if `self` grew, that is, if `rhs` contained something new.
@@ -122,70 +124,6 @@ impl<T: Clone + for<'a> Merge<&'a T>> Merge<&Option<T>> for Option<T> {
                 true
             }
         }
-    }
-}
-
-/// The union of both sets. An element that you remove comes back with the next merge; an [`OrSet`](crate::OrSet) can remove.
-impl<T: Ord> Merge for BTreeSet<T> {
-    fn merge(&mut self, rhs: Self) -> bool {
-        let len_before = self.len();
-        self.extend(rhs);
-        self.len() > len_before
-    }
-}
-
-impl<T: Ord + Clone> Merge<&BTreeSet<T>> for BTreeSet<T> {
-    fn merge(&mut self, rhs: &Self) -> bool {
-        let mut grew = false;
-        for element in rhs {
-            grew |= !self.contains(element) && self.insert(element.clone());
-        }
-        grew
-    }
-}
-
-/// Keeps the keys of both maps, and merges the values under each. A key that you remove comes back with the next merge; a
-/// [`WholeMap`](crate::WholeMap) can remove.
-///
-/// Write `Merge::merge(&mut map, other)`. The compiler warns about `map.merge(other)`, because the standard library has an
-/// unstable method with that name.
-///
-/// ```
-/// use std::collections::BTreeMap;
-/// use crdt_core::textbook::*;
-///
-/// let mut offsets = BTreeMap::from([("orders", Max(7)), ("users", Max(2))]);
-/// Merge::merge(&mut offsets, BTreeMap::from([("orders", Max(5)), ("mails", Max(1))]));
-/// assert_eq!(offsets, BTreeMap::from([("mails", Max(1)), ("orders", Max(7)), ("users", Max(2))]));
-/// ```
-impl<K: Ord, V: Merge> Merge for BTreeMap<K, V> {
-    fn merge(&mut self, rhs: Self) -> bool {
-        let mut grew = false;
-        for (key, theirs) in rhs {
-            match self.entry(key) {
-                Entry::Occupied(mine) => grew |= mine.into_mut().merge(theirs),
-                Entry::Vacant(missing) => {
-                    missing.insert(theirs);
-                    grew = true;
-                }
-            }
-        }
-        grew
-    }
-}
-
-impl<K: Ord + Clone, V: Clone + for<'a> Merge<&'a V>> Merge<&BTreeMap<K, V>> for BTreeMap<K, V> {
-    fn merge(&mut self, rhs: &Self) -> bool {
-        let mut grew = false;
-        for (key, theirs) in rhs {
-            if let Some(mine) = self.get_mut(key) {
-                grew |= mine.merge(theirs);
-            } else {
-                self.insert(key.clone(), theirs.clone());
-                grew = true;
-            }
-        }
-        grew
     }
 }
 

@@ -29,10 +29,14 @@
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |
 //! | [`Max`](crate::lattice::Max), [`Min`](crate::lattice::Min), tuples, `Option` | plain values | the largest or smallest, part by part | no |
-//! | `BTreeSet`, `BTreeMap` | elements; values that have `Merge`, under keys | all elements and keys stay, and values merge | no |
+//! | `BTreeSet`, `BTreeMap`; `HashSet`, `HashMap` (feature `std`) | elements; values that have `Merge`, under keys | all elements and keys stay, and values merge | no |
 //!
 //! The last column says whether the type may be the value of an [`OrMap`](crate::OrMap), whose keys can be removed.
 //! [`Removable`](crate::dot_store::Removable) explains why some types may not.
+//!
+//! For numbers by key, there are two choices. An `OrMap<_, Counter>` can remove keys, but it keeps each change until then,
+//! unless that repeats the one before. Three gauges take 4 MB after 100,000 edits. A `GMap<_, PnCounter>` never removes a
+//! key, and keeps two totals for each key and replica: 69 bytes for the same edits.
 
 pub(crate) mod apply;
 mod constructors;

@@ -50,6 +50,9 @@ pub trait EnrolledState: Merge + Clone + PartialEq + Default + Debug + 'static {
     type Edit: Few;
 
     /// Makes an edit at the replica `me`.
+    ///
+    /// Where an edit takes a writer, pass `&mut Writer::new(me)`. It goes on after the edits that `self` holds, and that is
+    /// safe here: the suite gives a replica a fresh id whenever it restores an older copy.
     fn perform(&mut self, me: ReplicaId, edit: Self::Edit);
 
     /// Returns the state of a replica that knows these edits, computed without `merge`. Causes come before their effects.

@@ -545,6 +545,7 @@ impl<P: Place> Place for Box<P> {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot live under a key that can be removed",
     label = "a removal would leave part of what it removed, or keep a tombstone",
-    note = "use `Counter` instead of a counter of running totals, `OrSet` instead of `GSet` or `RwSet`, `EwFlag` instead of `DwFlag`, or a `GMap` if no key is ever removed"
+    note = "use `Counter` instead of a counter of running totals, `OrSet` instead of `GSet` or `RwSet`, `EwFlag` instead of `DwFlag`, or a `GMap` if no key is ever removed",
+    note = "a `Counter` grows with its changes until its key is removed; for numbers that change often, such as gauges, use `GMap<_, PnCounter>`, which keeps two totals for each replica"
 )]
 pub trait Removable: DotStore {}

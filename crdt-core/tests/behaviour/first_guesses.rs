@@ -1,6 +1,6 @@
 //! The standard library's collections merge, its addresses are elements, and clocks can be printed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt::Debug;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
 
@@ -34,8 +34,74 @@ fn all_small_sets_merge_to_their_union() {
     for mine in 0..8 {
         for theirs in 0..8 {
             assert_join(&set_of(mine), &set_of(theirs), &set_of(mine | theirs));
+
+            let hashed = |bits| HashSet::<u8>::from_iter(set_of(bits));
+            assert_join(&hashed(mine), &hashed(theirs), &hashed(mine | theirs));
         }
     }
+}
+
+#[test]
+fn hash_maps_merge_key_by_key() {
+    // Each of three keys is there if its bit is set.
+    let map = |bits, value| HashMap::<u8, _>::from_iter(set_of(bits).into_iter().map(|key| (key, Max(value))));
+    for mine in 0..8 {
+        for theirs in 0..8 {
+            let mut expected = map(mine, 1);
+            expected.extend(map(theirs, 2));
+            assert_join(&map(mine, 1), &map(theirs, 2), &expected);
+            assert_join(&map(theirs, 2), &map(mine, 1), &expected);
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Debug, Merge)]
+struct Named<'n, T, const N: usize>
+where
+    T: Copy,
+{
+    highest: Max<[T; N]>,
+    r#type: Min<&'n str>,
+    bits: Tuple,
+}
+
+#[derive(Clone, PartialEq, Debug, Merge)]
+#[crdt(crate = "::crdt_core")]
+struct Tuple(BTreeSet<u8>, Unit, BTreeSet<u8>);
+
+#[derive(Clone, PartialEq, Debug, Merge)]
+struct Unit;
+
+#[test]
+fn a_derived_merge_joins_every_field() {
+    let named = |bits: u8| Named {
+        highest: Max([bits & 1]),
+        r#type: Min(if bits & 2 == 0 { "b" } else { "a" }),
+        bits: Tuple(set_of(bits >> 2 & 1), Unit, set_of(bits >> 3)),
+    };
+    for mine in 0..16 {
+        for theirs in 0..16 {
+            assert_join(&named(mine), &named(theirs), &named(mine | theirs));
+        }
+    }
+}
+
+#[test]
+fn a_derived_merge_takes_fields_that_hold_the_struct_or_merge_only_by_value() {
+    #[derive(Clone, PartialEq, Debug, Merge)]
+    struct Trie<V>(V, BTreeMap<u8, Trie<V>>);
+    let trie = |value| Trie(Max(0), BTreeMap::from([(7, Trie(Max(value), BTreeMap::new()))]));
+    assert_join(&trie(1), &trie(2), &trie(2));
+
+    struct Flag(bool);
+    impl Merge for Flag {
+        fn merge(&mut self, other: Self) -> bool {
+            other.0 && !std::mem::replace(&mut self.0, true)
+        }
+    }
+    #[derive(Merge)]
+    struct Holder(Flag);
+    assert!(Holder(Flag(false)).merge(Holder(Flag(true))));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::panic::catch_unwind;
 
 use crdt_core::laws::op::Few;
 use crdt_core::laws::{EnrolledState, Law, Plan, StateBased, Store, Subject, fuzz_subject, search};
-use crdt_core::{Merge, OrSet, ReplicaId};
+use crdt_core::{Causal, Merge, MvRegister, OrSet, PnCounter, ReplicaId, Writer};
 use quickcheck::{Arbitrary, Gen};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -123,6 +123,35 @@ impl EnrolledState for Flag {
     fn perform(&mut self, _me: ReplicaId, is_raised: bool) {
         self.0 |= is_raised;
     }
+}
+
+/// Three objects that one writer edits, in either order.
+#[derive(Clone, PartialEq, Default, Debug, Merge)]
+struct Post {
+    tags: Causal<OrSet<String>>,
+    latest: Causal<MvRegister<String>>,
+    tag_count: PnCounter,
+}
+
+impl EnrolledState for Post {
+    type Edit = (bool, String);
+
+    fn perform(&mut self, me: ReplicaId, (inserts, tag): Self::Edit) {
+        let me = &mut Writer::new(me);
+        if inserts {
+            self.tags.insert(me, tag.as_str());
+            self.latest.write(me, tag);
+            self.tag_count.increment(me, 1).unwrap();
+        } else {
+            self.tag_count.decrement(&mut *me, 1).unwrap();
+            self.tags.remove(me, &tag);
+        }
+    }
+}
+
+#[test]
+fn a_type_that_holds_causal_states_is_edited_by_a_new_writer_each_time() {
+    assert_eq!(searched::<StateBased<Post>>(), None);
 }
 
 crdt_test_cases::law_suite! {

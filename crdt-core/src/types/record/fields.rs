@@ -1,9 +1,10 @@
 //! Structs whose fields are data types.
 
-use crate::state::store::{DotStore, Removable};
+use crate::state::store::DotStore;
+use crate::{Causal, GCounter, VersionVector};
 
 /// Declares a struct whose fields are data types. The struct is a data type itself: it can live in a
-/// [`Causal`](crate::Causal), and be the value of an [`OrMap`](crate::OrMap) if each of its fields can.
+/// [`Causal`], and be the value of an [`OrMap`](crate::OrMap) if each of its fields can.
 ///
 /// For each field, the struct gets a method of the same name to read it, and the cursor of an edit gets one to write
 /// it. Edits of different fields never conflict. Concurrent edits of one field follow the rules of its type.
@@ -14,7 +15,7 @@ use crate::state::store::{DotStore, Removable};
 /// - Fields can be added at any time. A program that does not know a field keeps its data and passes it on.
 /// - A field whose kind changes becomes a new, empty field.
 /// - A value or key of another type is kept and passed on, too. It is converted where serde would do that. Otherwise reads skip it,
-///   and [`Causal::mismatches`](crate::Causal::mismatches) reports it.
+///   and [`Causal::mismatches`] reports it.
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -22,7 +23,7 @@ use crate::state::store::{DotStore, Removable};
 /// | edit field x ∥ edit field x | the rules of its type |
 /// | edit by a program that knows a field ∥ edit by one that does not | both |
 ///
-/// If one step of an edit fails, [`try_edit`](crate::Causal::try_edit) undoes the steps in all fields.
+/// If one step of an edit fails, [`try_edit`](Causal::try_edit) undoes the steps in all fields.
 ///
 /// ```
 /// use crdt_core::{Causal, EwFlag, LwwRegister, Merge, OrSet, PnCounter, ReplicaId, Timestamp, Writer};
@@ -67,7 +68,7 @@ use crate::state::store::{DotStore, Removable};
 /// **Choose** [`OrMap`](crate::OrMap) if the keys are data, and [`Document`](crate::Document) if the fields are known
 /// only at run time.
 ///
-/// A struct with a field that is not [`Removable`] cannot be the value of an [`OrMap`](crate::OrMap).
+/// A struct with a field that is not [`Removable`](crate::dot_store::Removable) cannot be the value of an [`OrMap`](crate::OrMap).
 /// The compiler refuses it:
 ///
 /// ```compile_fail
@@ -81,12 +82,12 @@ macro_rules! fields {
         $(#[$meta])*
         #[derive(Clone, Default)]
         $vis struct $name {
-            $($(#[$field_meta])* $field: $store,)*
+            $($(#[$field_meta])* $field: <$store as $crate::internal::Field>::Store,)*
             /// What newer programs wrote: kept, and passed on.
             __unknown: $crate::Document,
         }
 
-        $crate::fields!(@store $name, __unknown, $($(#[$field_meta])* $field ($crate::internal::field_name(::core::stringify!($field))): $store),*);
+        $crate::fields!(@store $name, __unknown, $($(#[$field_meta])* $field ($crate::internal::field_name(::core::stringify!($field))): $store as <$store as $crate::internal::Field>::Store),*);
 
         #[allow(clippy::all)]
         const _: () = {
@@ -111,7 +112,8 @@ macro_rules! fields {
         };
     };
     // What `#[derive(Crdt)]` expands to as well. `$stored` is the name of a field in the encoded data.
-    (@store $name:ident, $unknown:ident, $($(#[$field_meta:meta])* $field:ident ($stored:expr): $store:ty),*) => {
+    // `$store` differs from `$declared` only in a struct that does not compile; see `Field`.
+    (@store $name:ident, $unknown:ident, $($(#[$field_meta:meta])* $field:ident ($stored:expr): $declared:ty as $store:ty),*) => {
         #[allow(non_camel_case_types, missing_docs, clippy::all)]
         const _: () = {
             $(::core::assert!(
@@ -193,8 +195,8 @@ macro_rules! fields {
                 $(
                     $(#[$field_meta])*
                     #[must_use]
-                    pub fn $field(&self) -> &$store {
-                        &self.$field
+                    pub fn $field(&self) -> &$declared {
+                        <$declared as $crate::internal::FitField>::declared(&self.$field)
                     }
                 )*
             }
@@ -558,9 +560,10 @@ macro_rules! fields {
                 }
             }
 
+            // With the binder, a field that is not removable is no error in the struct itself.
             impl $crate::dot_store::Removable for $name
             where
-                $(for<'a> $store: $crate::internal::RemovableField<'a>,)*
+                $(for<'a> $store: $crate::dot_store::Removable,)*
             {
             }
         };
@@ -576,8 +579,43 @@ pub const fn field_name(spelled: &'static str) -> &'static str {
     }
 }
 
-/// Implemented for every [`Removable`] type. The code that [`fields!`](crate::fields) generates needs it as a bound
-/// that may fail without an error in the struct itself.
-pub trait RemovableField<'a>: DotStore {}
+/// Names the store that [`fields!`](crate::fields) makes of a field's type, which is that type itself.
+///
+/// Two types are often taken for fields, and each of their uses in the generated code would be an error. So the store
+/// that was meant stands in for them, and [`FitField`] reports the mistake once.
+pub trait Field {
+    /// The type, or its stand-in.
+    type Store: DotStore;
+}
 
-impl<S: Removable> RemovableField<'_> for S {}
+impl<S: DotStore> Field for S {
+    type Store = S;
+}
+
+impl<S: DotStore> Field for Causal<S> {
+    type Store = S;
+}
+
+impl Field for VersionVector {
+    type Store = GCounter;
+}
+
+/// A type that needs no stand-in as a [`Field`].
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be a field",
+    label = "not a store",
+    note = "instead of `Causal<OrSet<String>>`, write its content alone, `OrSet<String>`, as the whole struct lives in one `Causal`",
+    note = "instead of `VersionVector`, write `GCounter`, which also keeps a count for each replica"
+)]
+pub trait FitField: Field {
+    /// Returns the store under the type that was declared.
+    fn declared(store: &Self::Store) -> &Self;
+}
+
+#[diagnostic::do_not_recommend]
+impl<S: DotStore> FitField for S {
+    #[inline]
+    fn declared(store: &S) -> &S {
+        store
+    }
+}
