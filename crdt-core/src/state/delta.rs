@@ -57,6 +57,20 @@ impl<S: DotStore> Delta<S> {
         Self { entries: Entries::new(), own, retired }
     }
 
+    /// Puts the delta of an edit together again from its [`own`](Self::own) dots, its [`retired`](Self::retired) ones,
+    /// and its only entry, if it has one.
+    #[doc(hidden)]
+    pub fn from_parts(own: DotSet, retired: DotSet, entry: Option<(Dot, S::Entry)>) -> Self {
+        debug_assert!(own.is_disjoint(&retired) && entry.as_ref().is_none_or(|(dot, _)| own.contains(*dot)));
+        Self { entries: Entries::Few(entry.into_iter().collect()), own, retired }
+    }
+
+    /// Returns a copy of the entry under a dot.
+    #[doc(hidden)]
+    pub fn entry(&self, dot: Dot) -> Option<S::Entry> {
+        self.entries.get(dot)
+    }
+
     /// Makes a delta that creates one dot, with this entry.
     pub(crate) fn of_entry(dot: Dot, entry: S::Entry) -> Self {
         let entries = Entries::Few([(dot, entry)].into_iter().collect());

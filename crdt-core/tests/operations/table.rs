@@ -61,7 +61,7 @@ pub(super) enum Work {
 
 /// Constructors, what the macros for structs use, short forms of edits, and the methods of a view or a whole state, which belong to no one data type.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
-    ["new", "kind", "add_columns", "add_field", "read_field", "packed_id", "place_of"].contains(&name)
+    ["new", "from_totals", "kind", "add_columns", "add_field", "read_field", "packed_id", "place_of"].contains(&name)
         || [
             "record/access",
             "record/columns",
@@ -182,6 +182,7 @@ pub(super) fn types() -> Vec<Type> {
             fill: f.increment(1).unwrap(),
             churn: f.decrement(1).unwrap(),
             Read "value": f.value(),
+            Read "totals_of": f.totals_of(id(n)),
             Edit "increment": f.increment(1).unwrap(),
             Edit "decrement": f.decrement(1).unwrap(),
             Alone "increment alone": f.increment(id(0), n + 1).unwrap(),

@@ -152,6 +152,25 @@ impl PnCounter {
     }
 }
 
+/// The npm package keeps the delta of an edit as the totals of its replica: how far that has counted up, and how far
+/// down.
+#[doc(hidden)]
+impl PnCounter {
+    #[must_use]
+    pub fn totals_of(&self, replica: ReplicaId) -> (u64, u64) {
+        let UpDown { up, down } = self.totals.of(replica);
+        (up, down)
+    }
+
+    #[must_use]
+    pub fn from_totals(replica: ReplicaId, up: u64, down: u64) -> Self {
+        if (up, down) == (0, 0) {
+            return Self::new();
+        }
+        Self { totals: large(Totals::single(replica, UpDown { up, down })) }
+    }
+}
+
 impl Eq for PnCounter {}
 
 impl Edit<'_, PnCounter> {
