@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! wasm-tools bindgen IN.wasm FOLDER     writes raw.js, raw.d.ts and crdt.wasm there, and says what the wasm imports
-//! wasm-tools classes IN.wasm FOLDER     writes raw.js, raw.d.ts and raw_bg.wasm there, as wasm-bindgen makes them
+//! wasm-tools classes IN.wasm FOLDER     writes raw.js, raw.d.ts and raw_bg.wasm there, with wasm-bindgen's own glue
 //! wasm-tools arrange IN.wasm OUT.wasm   writes the same code so that it compresses better
 //! wasm-tools inline UNPACKER IN OUT.js  writes the wasm as a script, with the wasm that unpacks it
 //! wasm-tools pack UNPACKER IN OUT.wasm  writes the same as one wasm
@@ -89,7 +89,7 @@ fn bindgen(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
 
 fn classes(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
     let mut output = Bindgen::new()
-        .input_path(input)
+        .input_bytes("raw", traps::shorten(&fs::read(input)?)?)
         .out_name("raw")
         .web(true)?
         .omit_default_module_path(true)
@@ -98,6 +98,7 @@ fn classes(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
         .remove_producers_section(true)
         .generate_output()?;
     remove_relocations(output.wasm_mut());
+    walrus::passes::gc::run(output.wasm_mut());
     Ok(output.emit(folder)?)
 }
 

@@ -37,7 +37,8 @@ fn is_location(part: &Range<usize>, linked: &Linked<'_>, wasm: &[u8]) -> bool {
     part.len() == 16 && linked.references.get(&part.start).is_some_and(|name| wasm[name.clone()].ends_with(b".rs\0"))
 }
 
-/// The instructions that run straight into a trap. Calls may be among them, as no import throws.
+/// The instructions that run straight into a trap. Calls may be among them: the only import that throws is
+/// wasm-bindgen's for an object that was freed or is borrowed, which is a bug as a panic is.
 fn doomed(body: &FunctionBody<'_>) -> wasmparser::Result<Vec<Range<usize>>> {
     use Operator::*;
     let (mut doomed, mut start) = (Vec::new(), None);
