@@ -1,23 +1,21 @@
 //! Builds the wasm of the npm entry `textbook`, from the crate in `crdt-wasm/textbook`.
 //!
-//! It has the profile and the flags of the main wasm, so the two share one build of crdt-core. Its glue is wasm-bindgen's own.
+//! It has the profiles and the flags of the main wasm, so the two share their builds of crdt-core. Its glue is wasm-bindgen's own.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::run::{self, Outcome, copy};
+use crate::run::{self, Failure, Outcome, copy};
 use crate::wasm;
 
 pub(crate) const PACKAGE: &str = "crdt-wasm-textbook";
 
 /// Writes the wasm and its glue to `dist`, and the glue's declarations to the sources. The unpacker must be built.
 pub(crate) fn build(fast: bool, dist: &Path) -> Outcome {
-    let compiled = wasm::compile(PACKAGE, wasm::profile(fast))?;
     let glue = run::target_dir().join("wasm-glue").join("textbook");
-    run::run(wasm::wasm_tools(["classes"]).arg(compiled).arg(&glue))?;
+    let plain = compile(wasm::profile(fast), &glue)?;
     run::write(&dist.join("textbook/raw.js"), &run::read(&glue.join("raw.js"))?)?;
     copy(&glue.join("raw.d.ts"), &wasm::package().join("src/textbook/raw.d.ts"))?;
 
-    let plain = glue.join("raw_bg.wasm");
     let shipped = dist.join("textbook.wasm");
     if fast {
         copy(&plain, &shipped)?;
@@ -25,6 +23,31 @@ pub(crate) fn build(fast: bool, dist: &Path) -> Outcome {
         wasm::optimise(&plain, &shipped)?;
         wasm::check_paths(&shipped)?;
     }
+    inline(&shipped, &dist.join("textbook/inline.js"))?;
 
-    run::run(wasm::wasm_tools(["inline"]).arg(wasm::unpacker()).arg(shipped).arg(dist.join("textbook/inline.js")))
+    let for_node = if fast { shipped } else { build_for_node(&glue)? };
+    inline(&for_node, &dist.join("textbook/inline-node.js"))
+}
+
+/// Compiles for speed, and returns the wasm. Both builds run under the glue in this folder, so this one must not need
+/// another.
+fn build_for_node(glue: &Path) -> Result<PathBuf, Failure> {
+    let folder = glue.join("node");
+    let built = compile("wasm-node", &folder)?;
+    if run::read(&folder.join("raw.js"))? != run::read(&glue.join("raw.js"))? {
+        return Err(Failure::new("the textbook's wasm for Node needs other glue than its wasm for pages"));
+    }
+    wasm::check_paths(&built)?;
+    Ok(built)
+}
+
+/// Writes the wasm and its glue to a folder, and returns the wasm.
+fn compile(profile: &str, folder: &Path) -> Result<PathBuf, Failure> {
+    let compiled = wasm::compile(PACKAGE, profile)?;
+    run::run(wasm::wasm_tools(["classes"]).arg(compiled).arg(folder))?;
+    Ok(folder.join("raw_bg.wasm"))
+}
+
+fn inline(built: &Path, script: &Path) -> Outcome {
+    run::run(wasm::wasm_tools(["inline"]).arg(wasm::unpacker()).arg(built).arg(script))
 }

@@ -12,6 +12,7 @@ import packed from "../dist/inline.js";
 import forNode from "../dist/inline-node.js";
 import { unpack, unpacked } from "../dist/ffi/unpack.js";
 import textbook from "../dist/textbook/inline.js";
+import textbookForNode from "../dist/textbook/inline-node.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));
@@ -75,6 +76,12 @@ test("the entry textbook runs in one file, and neither entry brings the wasm of 
 
   const main = await bundle("main", `export * from "crdt-wasm";`);
   assert.ok(!readFileSync(main, "utf8").includes(textbook[2]));
+});
+
+test("a bundle for Node has the textbook's wasm for Node inside, and runs as it is", async () => {
+  const outfile = await bundle("textbook-node", `import { GCounter } from "crdt-wasm/textbook"; console.log(new GCounter(2).value);`, "node");
+  assert.equal(run(outfile), "2");
+  assert.ok(readFileSync(outfile, "utf8").includes(textbookForNode[2]));
 });
 
 test("a bundle has storing and the channel between tabs only if it uses them", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
+import { CounterMap, GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
 import * as fc from "fast-check";
 
 import { SEED } from "./chance.mjs";
@@ -12,7 +12,9 @@ const REPLICAS = 3;
 
 const anyReplica = fc.nat(REPLICAS - 1);
 const anyValue = fc.constantFrom("tea", 7, 0.5, null, { tags: ["a"] });
-const call = (method, argument = fc.constant(undefined)) => fc.record({ method: fc.constant(method), argument });
+const anyKey = fc.constantFrom("tea", "milk");
+const nothing = fc.constant(undefined);
+const call = (method, argument = nothing, amount = nothing) => fc.record({ method: fc.constant(method), argument, amount });
 
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 const sorted = (values) => values.map((value) => JSON.stringify(value)).sort();
@@ -56,6 +58,16 @@ const SPECIFICATIONS = [
     },
   },
   {
+    Type: CounterMap,
+    calls: [call("increment", anyKey), call("increment", anyKey, fc.constantFrom(-1, 300)), call("delete", anyKey), call("clear")],
+    check(map, edits) {
+      const removes = (later, count) => later.method === "clear" || (later.method === "delete" && later.argument === count.argument);
+      const counts = {};
+      for (const { argument, amount = 1 } of surviving(edits, "increment", removes)) counts[argument] = (counts[argument] ?? 0) + amount;
+      assert.deepEqual(map.snapshot(), counts);
+    },
+  },
+  {
     Type: LwwRegister,
     calls: [call("set", anyValue)],
     check(register, edits) {
@@ -89,13 +101,15 @@ function play(Type, history) {
     const { replica, seen } = sites[at];
     if (edit) {
       const before = replica.clone();
-      const delta = replica[edit.method](edit.argument);
+      const delta = replica[edit.method](edit.argument, edit.amount);
       assert.deepEqual(join(before, delta).encode(), replica.encode(), "a delta does what its edit did");
 
       edits.push({ ...edit, delta, replicaId: replica.replicaId, seen: new Set(seen) });
       seen.add(edits.at(-1));
     } else {
       const source = sites[from];
+      // A snapshot that is cached now must not outlast the next change.
+      replica.snapshot();
       replica.merge(asBytes ? source.replica.encode() : source.replica);
       for (const known of source.seen) seen.add(known);
     }

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
-import { GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
+import { CounterMap, GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
 
 /** The checks build the peer beside the relay. */
 const [PEER, ...PEER_WORDS] = process.env.RELAY
@@ -69,6 +69,15 @@ test("an OrSet finds, adds again and removes a whole float of Rust's", () => {
 
   set.delete(2);
   assert.deepEqual([...set], [0.5]);
+});
+
+test("a CounterMap exchanges counts and removals with Rust's map of counters", () => {
+  const map = new CounterMap({ tea: 3, milk: 1, grüß: 2 });
+  assert.deepEqual(exchange("CounterMap", map, () => map.decrement("milk", 5)), { grüß: 2, milk: 1 - 5, tea: 3 });
+  assert.deepEqual(map.snapshot(), { grüß: 2, milk: 1 - 5 + 100 });
+
+  const other = new CounterMap({ tea: 3, salt: 2 });
+  assert.deepEqual(exchange("CounterMap", other, () => other.delete("salt")), { tea: 3 });
 });
 
 test("an LwwRegister takes Rust's later write, and can replace it", () => {

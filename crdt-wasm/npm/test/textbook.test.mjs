@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, CrdtError as MainError, t } from "crdt-wasm";
-import { CrdtError, GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
+import { CounterMap, CrdtError, GCounter, LwwRegister, MvRegister, OrSet, PnCounter, VectorClock } from "crdt-wasm/textbook";
 import { reactive } from "vue";
 
-import { initSync } from "../dist/textbook/raw.js";
+import * as raw from "../dist/textbook/raw.js";
 import { until } from "./wait.mjs";
 
 /** One edit for each type. */
@@ -15,6 +15,7 @@ const EDITS = new Map([
   [GCounter, (counter) => counter.increment(3)],
   [PnCounter, (counter) => counter.decrement(3)],
   [OrSet, (set) => set.add({ name: "tea" })],
+  [CounterMap, (map) => map.increment("tea", 3)],
   [LwwRegister, (register) => register.set("dark")],
   [MvRegister, (register) => register.set(9)],
 ]);
@@ -29,6 +30,17 @@ function assertRefused(replica, call, code, message = /./) {
   const before = replica.encode();
   assert.throws(call, { name: "CrdtError", code, message });
   assert.deepEqual(replica.encode(), before);
+}
+
+/** Returns the names of the methods that a function calls on the wasm's objects, and on their classes. */
+function wasmCallsOf(context, Type, f) {
+  const Core = raw[Type.name];
+  const methods = Object.getOwnPropertyNames(Core.prototype).filter((name) => name !== "constructor");
+  const spies = [...methods.map((name) => [name, context.mock.method(Core.prototype, name)]), ["encode_delta", context.mock.method(Core, "encode_delta")]];
+  f();
+  const called = spies.filter(([, spy]) => spy.mock.callCount() > 0).map(([name]) => name);
+  context.mock.restoreAll();
+  return called;
 }
 
 test("clocks tell before, after, equal and concurrent apart", () => {
@@ -98,6 +110,91 @@ test("in a set, an add wins over a concurrent removal, and only over that", () =
   assert.equal(laptop.size, 1);
   assert.equal(laptop.has("milk"), false);
   assert.equal(laptop.merge(phone.delete("absent")), false);
+});
+
+test("a map counts under each key, and a removal spares concurrent counts", () => {
+  const phone = new CounterMap({ tea: 5, milk: 1, salt: 0 });
+  const laptop = phone.clone();
+  laptop.increment("tea", 2);
+  laptop.merge(phone.delete("tea"));
+  laptop.merge(phone.decrement("milk"));
+  laptop.increment("__proto__");
+
+  assert.deepEqual([...laptop], [["__proto__", 1], ["milk", 0], ["tea", 2]]);
+  assert.deepEqual(["tea", "milk", "salt"].map((key) => [laptop.has(key), laptop.get(key)]), [[true, 2], [true, 0], [false, 0]]);
+  assert.equal(laptop.size, 3);
+
+  laptop.increment("tea", Number.MAX_SAFE_INTEGER);
+  assert.equal(laptop.snapshot().tea, 2n + BigInt(Number.MAX_SAFE_INTEGER));
+  assertRefused(laptop, () => laptop.get("tea"), "OUT_OF_RANGE", /snapshot/);
+  assertRefused(laptop, () => laptop.increment("tea", 0.5), "OUT_OF_RANGE", /safe integer/);
+  assertRefused(laptop, () => laptop.increment("x".repeat(600_000)), "TOO_LARGE");
+  for (const method of ["get", "has", "increment", "decrement", "delete"]) {
+    for (const key of [7, null, undefined, ["tea"], "\ud800"]) assertRefused(laptop, () => laptop[method](key), "BAD_VALUE");
+  }
+});
+
+test("a constructor takes its initial content, or throws", () => {
+  assert.deepEqual([...new OrSet(["tea", "milk"])], ["milk", "tea"]);
+  assert.deepEqual([...new OrSet(new OrSet(new Set([7])))], [7]);
+  assert.deepEqual(new CounterMap(new CounterMap(new Map([["tea", -2]]))).snapshot(), { tea: -2 });
+  assert.deepEqual([new GCounter(3).value, new PnCounter(-3).value], [3, -3]);
+  assert.deepEqual([new LwwRegister(null).value, new MvRegister([1]).snapshot()], [null, [[1]]]);
+
+  const refused = [
+    [VectorClock, { east: 1 }],
+    [GCounter, -1, "3", null],
+    [PnCounter, 0.5, 3n],
+    [OrSet, "milk", 3, null, { milk: true }, [undefined]],
+    [CounterMap, "tea", null, ["tea"], [["tea"]], { tea: undefined }, { tea: "3" }, new Date()],
+    [LwwRegister, new Date()],
+    [MvRegister, NaN],
+  ];
+  for (const [Type, ...contents] of refused) {
+    for (const content of contents) assert.throws(() => new Type(content), CrdtError);
+  }
+  for (const Type of [VectorClock, GCounter, PnCounter, OrSet, CounterMap]) {
+    assert.throws(() => new Type(edited(Type).encode()), { code: "BAD_VALUE", message: /\.decode/ });
+  }
+});
+
+test("replicas share draws of random bytes, but never an id", (context) => {
+  const draws = context.mock.method(crypto, "getRandomValues");
+  const ids = new Set(Array.from({ length: 200 }, () => new OrSet().replicaId));
+  assert.equal(ids.size, 200);
+  assert.ok(draws.mock.callCount() > 1 && draws.mock.callCount() < 10);
+});
+
+test("a set tells an object from the text of its bytes, and answers anew after a change", () => {
+  const set = new OrSet([[], 5]);
+  const asked = [[], "CAA=", 5, 5n, "5"];
+  for (const _ of ["from the wasm", "from the cache"]) {
+    assert.deepEqual(asked.map((element) => set.has(element)), [true, false, true, true, false]);
+  }
+
+  set.delete([]);
+  set.merge(new OrSet().add("5"));
+  assert.deepEqual(asked.map((element) => set.has(element)), [false, false, true, true, true]);
+});
+
+test("a delta keeps a value of any length, although the caller changes it later", () => {
+  for (const length of [0, 1, 2, 3, 63, 64, 127, 128, 203, 204, 205, 206, 300_000]) {
+    const note = { text: "x".repeat(length) };
+    const deltas = [new OrSet().add(note), new OrSet().add(note.text)];
+    note.text = "changed";
+
+    const set = new OrSet();
+    for (const delta of deltas) set.merge(delta);
+    assert.deepEqual([...set], ["x".repeat(length), { text: "x".repeat(length) }]);
+  }
+});
+
+test("a loop of edits leaves no deltas in the wasm", () => {
+  const { memory } = raw.initSync();
+  const register = new LwwRegister();
+  const bytesBefore = memory.buffer.byteLength;
+  for (let nth = 0; nth < 2_000; nth++) register.set("x".repeat(50_000));
+  assert.ok(memory.buffer.byteLength - bytesBefore < 2e6);
 });
 
 test("values come back as from the field of a document, and in its order", () => {
@@ -172,6 +269,49 @@ for (const [Type, edit] of EDITS) {
     }
   });
 
+  test(`${Type.name} calls its listeners after each change, and keeps its snapshot until then`, () => {
+    const replica = new Type();
+    const { snapshot, subscribe } = replica;
+    const heard = [];
+    const unsubscribe = subscribe((delta) => heard.push({ delta, snapshot: snapshot() }));
+
+    const delta = edit(replica);
+    const afterEdit = snapshot();
+    assert.equal(replica.merge(delta), false);
+    assert.equal(snapshot(), afterEdit);
+    assert.ok(Object.isFrozen(afterEdit));
+    assert.notDeepEqual(afterEdit, new Type().snapshot());
+
+    assert.equal(replica.merge(edit(replica.clone()).encode().buffer), true);
+    assert.deepEqual(snapshot(), Type.decode(replica.encode().buffer).snapshot());
+    assert.deepEqual(heard.map((call) => call.snapshot), [afterEdit, snapshot()]);
+    assert.ok(heard[0].delta === delta && heard[1].delta === undefined);
+
+    unsubscribe();
+    edit(replica);
+    assert.equal(heard.length, 2);
+  });
+
+  test(`${Type.name} makes bytes only in encode, and reads each thing from the wasm once`, (context) => {
+    const replica = new Type();
+    const calls = wasmCallsOf(context, Type, () => {
+      const copy = replica.clone();
+      copy.merge(edit(replica));
+      copy.compare?.(replica);
+      copy.compare?.(edit(replica));
+    });
+    assert.deepEqual(calls.filter((name) => /encode|bytes/.test(name)), []);
+
+    const read = () => [replica.snapshot(), replica.value, replica.valueBigInt, replica.values, replica.size, replica.has?.("tea"), replica.get?.("tea")];
+    assert.notDeepEqual(wasmCallsOf(context, Type, read), []);
+    assert.deepEqual(wasmCallsOf(context, Type, read), []);
+  });
+
+  test(`a structured clone of ${Type.name} or its delta throws, and names encode`, () => {
+    const replica = new Type();
+    for (const given of [replica, edit(replica)]) assert.throws(() => structuredClone(given), { name: "DataCloneError", message: /encode\(\)/ });
+  });
+
   test(`${Type.name} refuses each other type by its name`, () => {
     const replica = edited(Type);
     for (const Other of EDITS.keys()) {
@@ -185,7 +325,7 @@ for (const [Type, edit] of EDITS) {
 
     const document = createDoc({ schema: { tags: t.orSet() } });
     document.root.tags.add("tea");
-    for (const given of [document.encode(), replica.encode().buffer, [...replica.encode()], "text", undefined, null]) {
+    for (const given of [document.encode(), new Blob([replica.encode()]), [...replica.encode()], "text", undefined, null]) {
       assertRefused(replica, () => replica.merge(given), "BAD_BYTES");
     }
   });
@@ -219,6 +359,21 @@ for (const [Type, edit] of EDITS) {
   });
 }
 
+test("an edit that changes nothing calls no listener, and has an empty delta", () => {
+  const edits = [
+    [new GCounter(), (counter) => counter.increment(0)],
+    [new PnCounter(), (counter) => counter.decrement(0)],
+    [new OrSet(), (set) => set.delete("absent")],
+    [new CounterMap(), (map) => map.delete("absent")],
+  ];
+  for (const [replica, edit] of edits) {
+    let calls = 0;
+    replica.subscribe(() => calls++);
+    const delta = edit(replica);
+    assert.deepEqual([replica.merge(delta), replica.merge(delta.encode()), calls], [false, false, 0]);
+  }
+});
+
 test("a delta keeps its bytes when the caller changes them", () => {
   const delta = new GCounter().increment(3);
   delta.encode().fill(0);
@@ -236,7 +391,7 @@ test("both entries throw the same class of errors", () => {
 });
 
 test("the memory of dropped replicas is used again", async () => {
-  const { memory } = initSync();
+  const { memory } = raw.initSync();
   const megabyte = ["a", "b", "c", "d"].map((letter) => letter.repeat(250_000));
   const kept = edited(OrSet);
   const bytesBefore = memory.buffer.byteLength;

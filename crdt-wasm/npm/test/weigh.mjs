@@ -7,7 +7,7 @@ import { buildSync } from "esbuild";
 
 /** The bounds, with brotli. */
 const ENGINE_BYTES_MAX = 680_000;
-const TEXTBOOK_BYTES_MAX = 125_000;
+const TEXTBOOK_BYTES_MAX = 100_000;
 
 const TEXTBOOK = "./textbook";
 

@@ -3,6 +3,7 @@
 //! Its arguments are the name of a type, a state and a delta, both in hexadecimal. It merges the two, and prints three lines: what
 //! it reads, the delta of an edit of its own, and its state after that.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, Write as _};
 
@@ -32,6 +33,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "PnCounter" => pn_counter,
         "OrSet" => set,
         "OrSet of floats" => set_of_floats,
+        "CounterMap" => counter_map,
         "LwwRegister" => lww_register,
         "MvRegister" => mv_register,
         _ => return Err(format!("there is no type {name}").into()),
@@ -89,6 +91,18 @@ fn set_of_floats(state: &[u8], delta: &[u8]) -> Outcome {
     let two = Float::new(2.0).ok_or("2 is finite")?;
     let (delta, _) = set.edit(&mut Writer::new(ME), |set| set.insert(two));
     Ok(Answer { read, delta: delta.encode(), state: set.encode() })
+}
+
+fn counter_map(state: &[u8], delta: &[u8]) -> Outcome {
+    let mut map = Causal::<GMap<String, Counter>>::decode(state)?;
+    map.merge(Delta::decode(delta)?);
+    let read = format!("{:?}", BTreeMap::from_iter(map.iter().map(|(key, count)| (key, count.value()))));
+
+    let (delta, ()) = map.edit(&mut Writer::new(ME), |map| {
+        map.at("tea").clear();
+        map.at("milk").add(100);
+    });
+    Ok(Answer { read, delta: delta.encode(), state: map.encode() })
 }
 
 fn lww_register(state: &[u8], delta: &[u8]) -> Outcome {

@@ -1,14 +1,20 @@
-//! The two counters.
+//! The two counters. Amounts cross as floats, which hold safe integers, because a `bigint` is allocated.
 
-use crdt_core::codec::Canonical;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::error::CrdtError;
-use crate::state::class;
+use crate::state::{class, lattice};
+use crate::tray::{self, TrayReader};
 
 class! {
     /// A replica of a [`crdt_core::GCounter`].
     GCounter(crdt_core::GCounter)
+}
+
+lattice!("GCounter", crdt_core::GCounter, read_total);
+
+fn read_total(from: &mut TrayReader<'_>) -> crdt_core::GCounter {
+    crdt_core::GCounter::new().increment(from.id(), from.number()).expect("a first count does not overflow")
 }
 
 #[wasm_bindgen]
@@ -19,14 +25,29 @@ impl GCounter {
     }
 
     /// Counts up.
-    pub fn add(&mut self, amount: u64) -> Result<Vec<u8>, CrdtError> {
-        Ok(self.state.increment(self.writer.id(), amount)?.encode())
+    pub fn add(&mut self, amount: f64) -> Result<usize, CrdtError> {
+        if amount == 0.0 {
+            return Ok(0);
+        }
+
+        let id = self.writer.id();
+        let delta = self.state.increment(id, amount as u64)?;
+        Ok(tray::put(|to| {
+            to.id(id);
+            to.number(delta.of(id));
+        }))
     }
 }
 
 class! {
     /// A replica of a [`crdt_core::PnCounter`].
     PnCounter(crdt_core::PnCounter)
+}
+
+lattice!("PnCounter", crdt_core::PnCounter, read_totals);
+
+fn read_totals(from: &mut TrayReader<'_>) -> crdt_core::PnCounter {
+    crdt_core::PnCounter::from_totals(from.id(), from.number(), from.number())
 }
 
 #[wasm_bindgen]
@@ -37,13 +58,23 @@ impl PnCounter {
     }
 
     /// Counts up, or down if the amount is negative.
-    pub fn add(&mut self, amount: i64) -> Result<Vec<u8>, CrdtError> {
+    pub fn add(&mut self, amount: f64) -> Result<usize, CrdtError> {
+        if amount == 0.0 {
+            return Ok(0);
+        }
+
         let id = self.writer.id();
-        let delta = if amount < 0 {
-            self.state.decrement(id, amount.unsigned_abs())?
+        let delta = if amount < 0.0 {
+            self.state.decrement(id, -amount as u64)?
         } else {
-            self.state.increment(id, amount.unsigned_abs())?
+            self.state.increment(id, amount as u64)?
         };
-        Ok(delta.encode())
+
+        let (up, down) = delta.totals_of(id);
+        Ok(tray::put(|to| {
+            to.id(id);
+            to.number(up);
+            to.number(down);
+        }))
     }
 }

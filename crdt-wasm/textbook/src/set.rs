@@ -1,20 +1,33 @@
 //! The observed-remove set.
 
-use crdt_core::codec::Canonical;
-use crdt_core::{Causal, Edit, EditError, Value};
+use crdt_core::{Causal, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::causal::{CausalType, edit};
 use crate::error::CrdtError;
 use crate::state::class;
+use crate::tray::{self, TrayReader, TrayWriter};
 
 type Set = crdt_core::OrSet<Value>;
 
 class! {
     /// A replica of a [`crdt_core::OrSet`].
     ///
-    /// JavaScript reads the float `2.0` of a Rust program as `2`, and passes it back as an integer. So each method also looks for
-    /// the other spelling of its element.
+    /// JavaScript reads the float `2.0` of a Rust program as `2`, and passes it back as an integer. So each method also
+    /// looks for the other spelling of its element.
     OrSet(Causal<Set>)
+}
+
+impl CausalType for Set {
+    const NAME: &str = "OrSet";
+
+    fn write_entry(element: Value, to: &mut TrayWriter<'_>) {
+        to.last_value(&element);
+    }
+
+    fn read_entry(from: &mut TrayReader<'_>) -> Value {
+        from.last_value()
+    }
 }
 
 #[wasm_bindgen]
@@ -25,28 +38,32 @@ impl OrSet {
     }
 
     /// Lists the elements in ascending order.
-    pub fn elements(&self) -> Vec<u8> {
-        self.state.iter().flat_map(Value::encode).collect()
+    pub fn elements(&self) -> usize {
+        tray::put(|to| {
+            for element in self.state.iter() {
+                to.value(element);
+            }
+        })
     }
 
-    /// Returns whether the set has an element.
-    pub fn has(&self, element: &[u8]) -> Result<bool, CrdtError> {
-        let element = Value::decode(element)?;
-        Ok(self.state.contains(&element) || self.state.other_spelling(&element).is_some())
+    /// Returns whether the set has the element on the tray.
+    pub fn has(&self) -> Result<bool, CrdtError> {
+        let element = tray::take_value()?;
+        Ok(self.state.contains(&element) || self.other_spelling(&element).is_some())
     }
 
-    /// Adds an element.
-    pub fn add(&mut self, element: &[u8]) -> Result<Vec<u8>, CrdtError> {
-        let given = Value::decode(element)?;
-        let stored = self.state.other_spelling(&given).unwrap_or(&given).clone();
-        self.edit(|set| _ = set.insert(stored))
+    /// Adds the element on the tray.
+    pub fn add(&mut self) -> Result<usize, CrdtError> {
+        let given = tray::take_value()?;
+        let stored = self.other_spelling(&given).unwrap_or(given);
+        edit(&mut self.state, &mut self.writer, |set| _ = set.insert(stored))
     }
 
-    /// Removes an element.
-    pub fn remove(&mut self, element: &[u8]) -> Result<Vec<u8>, CrdtError> {
-        let given = Value::decode(element)?;
-        let other = self.state.other_spelling(&given).cloned();
-        self.edit(|set| {
+    /// Removes the element on the tray.
+    pub fn remove(&mut self) -> Result<usize, CrdtError> {
+        let given = tray::take_value()?;
+        let other = self.other_spelling(&given);
+        edit(&mut self.state, &mut self.writer, |set| {
             set.remove(&given);
             if let Some(other) = other {
                 set.remove(&other);
@@ -55,16 +72,15 @@ impl OrSet {
     }
 
     /// Removes all elements.
-    pub fn clear(&mut self) -> Result<Vec<u8>, CrdtError> {
-        self.edit(|set| _ = set.clear())
+    pub fn clear(&mut self) -> Result<usize, CrdtError> {
+        edit(&mut self.state, &mut self.writer, |set| _ = set.clear())
     }
 
-    /// Runs an edit under this replica's id, and returns its encoded delta.
-    fn edit(&mut self, edit: impl FnOnce(&mut Edit<'_, Set>)) -> Result<Vec<u8>, CrdtError> {
-        let (delta, ()) = self.state.try_edit(&mut self.writer, |set| {
-            edit(set);
-            Ok::<(), EditError>(())
-        })?;
-        Ok(delta.encode())
+    fn other_spelling(&self, element: &Value) -> Option<Value> {
+        match element {
+            // A text has only one spelling, which saves a lookup.
+            Value::Text(_) => None,
+            _ => self.state.other_spelling(element).cloned(),
+        }
     }
 }

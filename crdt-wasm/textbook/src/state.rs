@@ -1,14 +1,19 @@
 //! What all classes share: a state that is made, encoded and merged.
 
-use crdt_core::codec::{DecodeErrorKind, DecodeLimits};
-use crdt_core::dot_store::DotStore;
-use crdt_core::textbook::*;
-use crdt_core::{DecodeError, Value};
+use crdt_core::codec::{Canonical, DecodeErrorKind};
+use crdt_core::{
+    Causal, DecodeError, GCounter, LwwRegister, Merge, MvRegister, OrSet, PnCounter, Value, VersionVector,
+};
 
 use crate::error::CrdtError;
+use crate::map::Counts;
+use crate::tray::TrayReader;
 
 /// The data of one replica.
 pub(crate) trait State: Canonical + for<'a> Merge<&'a Self> {
+    /// What an edit returns.
+    type Delta: Canonical;
+
     /// The name of its class.
     const NAME: &str;
 
@@ -17,64 +22,36 @@ pub(crate) trait State: Canonical + for<'a> Merge<&'a Self> {
 
     /// Merges an encoded state or delta. Returns whether that held anything new. An error changes nothing.
     fn merge_encoded(&mut self, bytes: &[u8]) -> Result<bool, DecodeError>;
+
+    /// Puts a delta together from the parts that its edit has written. An empty delta has no parts.
+    fn read_parts(from: &mut TrayReader<'_>) -> Self::Delta;
 }
 
-/// Implements [`State`] for types whose deltas are states themselves.
-macro_rules! lattices {
-    ($($name:literal: $lattice:ty,)+) => {$(
-        impl State for $lattice {
+/// Implements [`State`] for a type whose deltas are states themselves.
+macro_rules! lattice {
+    ($name:literal, $lattice:ty, $read_parts:expr) => {
+        impl $crate::state::State for $lattice {
+            type Delta = Self;
+
             const NAME: &str = $name;
 
             fn empty(_seed: u64) -> Self {
                 Self::new()
             }
 
-            fn merge_encoded(&mut self, bytes: &[u8]) -> Result<bool, DecodeError> {
-                Ok(self.merge(&Self::decode(bytes)?))
+            fn merge_encoded(&mut self, bytes: &[u8]) -> Result<bool, crdt_core::DecodeError> {
+                let other = <Self as crdt_core::codec::Canonical>::decode(bytes)?;
+                Ok(crdt_core::Merge::merge(self, &other))
+            }
+
+            fn read_parts(from: &mut $crate::tray::TrayReader<'_>) -> Self {
+                if from.is_empty() { Self::new() } else { $read_parts(from) }
             }
         }
-    )+};
+    };
 }
 
-lattices! {
-    "VectorClock": VersionVector,
-    "GCounter": GCounter,
-    "PnCounter": PnCounter,
-    "LwwRegister": LwwRegister<Value>,
-}
-
-/// A type that is edited inside a [`Causal`].
-pub(crate) trait CausalType: DotStore {
-    /// The name of its class.
-    const NAME: &str;
-}
-
-impl CausalType for OrSet<Value> {
-    const NAME: &str = "OrSet";
-}
-
-impl CausalType for MvRegister<Value> {
-    const NAME: &str = "MvRegister";
-}
-
-impl<S: CausalType> State for Causal<S> {
-    const NAME: &str = S::NAME;
-
-    fn empty(seed: u64) -> Self {
-        Self::with_seed(seed)
-    }
-
-    fn merge_encoded(&mut self, bytes: &[u8]) -> Result<bool, DecodeError> {
-        let limits = DecodeLimits { seed: self.hash_seed(), ..DecodeLimits::of_len(bytes.len()) };
-        match Delta::<S>::decode_within(bytes, limits) {
-            Ok(delta) => Ok(self.merge(&delta)),
-            Err(DecodeError { kind: DecodeErrorKind::OtherForm, .. }) => {
-                Ok(self.merge(&Self::decode_within(bytes, limits)?))
-            }
-            Err(error) => Err(error),
-        }
-    }
-}
+pub(crate) use lattice;
 
 /// Merges bytes from outside. If they belong to another class, the error names it.
 pub(crate) fn merge_bytes<S: State>(state: &mut S, bytes: &[u8], seed: u64) -> Result<bool, CrdtError> {
@@ -93,6 +70,7 @@ fn wrong_type(expected: &str, bytes: &[u8], seed: u64) -> CrdtError {
         .or_else(|| name_if_valid::<LwwRegister<Value>>(bytes, seed))
         .or_else(|| name_if_valid::<Causal<OrSet<Value>>>(bytes, seed))
         .or_else(|| name_if_valid::<Causal<MvRegister<Value>>>(bytes, seed))
+        .or_else(|| name_if_valid::<Causal<Counts>>(bytes, seed))
         .unwrap_or("a type that this entry lacks, or damaged ones");
     CrdtError::new("BAD_BYTES", &format!("expected the bytes of {expected}, but got those of {found}"))
 }
@@ -115,12 +93,13 @@ macro_rules! class {
 
         #[wasm_bindgen]
         impl $class {
-            /// Makes an empty replica. The id must be fresh. The seed must be secret, so that nobody can choose values that collide
-            /// in a hash table.
+            /// Makes an empty replica from the random bytes on the tray: a fresh id, and a seed. The seed must be
+            /// secret, so that nobody can choose values that collide in a hash table.
             #[wasm_bindgen(constructor)]
-            pub fn new(id: u128, seed: u64) -> Self {
-                let writer = crdt_core::Writer::new(crdt_core::ReplicaId::from_u128(id));
-                Self { state: $crate::state::State::empty(seed), writer, seed }
+            #[expect(clippy::new_without_default, reason = "only JavaScript makes replicas")]
+            pub fn new() -> Self {
+                let (id, seed) = $crate::tray::take(|from| (from.id(), from.number()));
+                Self { state: $crate::state::State::empty(seed), writer: crdt_core::Writer::resume(id, 0), seed }
             }
 
             /// Encodes the state.
@@ -128,14 +107,30 @@ macro_rules! class {
                 crdt_core::codec::Canonical::encode(&self.state)
             }
 
+            /// Encodes the delta whose parts are on the tray.
+            pub fn encode_delta() -> Vec<u8> {
+                crdt_core::codec::Canonical::encode(&Self::take_delta())
+            }
+
             /// Merges another replica. Returns whether it held anything new.
             pub fn merge(&mut self, other: &$class) -> bool {
                 crdt_core::Merge::merge(&mut self.state, &other.state)
             }
 
+            /// Merges the delta whose parts are on the tray. Returns whether it held anything new.
+            pub fn merge_delta(&mut self) -> bool {
+                crdt_core::Merge::merge(&mut self.state, &Self::take_delta())
+            }
+
             /// Merges an encoded state or delta. Returns whether it held anything new.
             pub fn merge_bytes(&mut self, bytes: &[u8]) -> Result<bool, $crate::error::CrdtError> {
                 $crate::state::merge_bytes(&mut self.state, bytes, self.seed)
+            }
+        }
+
+        impl $class {
+            fn take_delta() -> <$state as $crate::state::State>::Delta {
+                $crate::tray::take(<$state as $crate::state::State>::read_parts)
             }
         }
     };

@@ -1,4 +1,6 @@
 import type { Bytes } from "../base/bytes.js";
+import { type Kind, NOT_CLONEABLE } from "./kind.js";
+import { type Parts, putParts } from "./tray.js";
 
 declare const replicaType: unique symbol;
 
@@ -7,23 +9,35 @@ declare const replicaType: unique symbol;
  * {@link encode}. Deltas may arrive in any order, and more than once.
  */
 export class Delta<R> {
-  readonly #bytes: Bytes;
+  /** @internal */
+  readonly notCloneable = NOT_CLONEABLE;
 
-  /** @internal The name of the class whose edit this is. The bytes of a removal do not tell. */
-  readonly type: string;
+  readonly #kind: Kind;
+  readonly #parts: Parts;
 
   /** Exists only for the compiler, which so refuses a delta of another type. */
   declare readonly [replicaType]?: R;
 
   /** @internal */
-  constructor(type: string, bytes: Bytes) {
-    this.type = type;
-    this.#bytes = bytes;
+  constructor(kind: Kind, parts: Parts) {
+    this.#kind = kind;
+    this.#parts = parts;
   }
 
   /** Returns the bytes to send. `merge` takes them, and so does Rust. */
   encode(): Bytes {
-    return this.#bytes.slice();
+    this.putOnTray();
+    return this.#kind.Core.encode_delta();
+  }
+
+  /** @internal The class whose edit this is. */
+  get kind(): Kind {
+    return this.#kind;
+  }
+
+  /** @internal */
+  putOnTray(): void {
+    putParts(this.#parts);
   }
 
   /** @internal Keeps Vue from wrapping it in a proxy, through which private fields cannot be read. */

@@ -12,6 +12,7 @@ export const RUN_ELSEWHERE = {
   "browser/guides": /confirm\(`Lose/,
   "browser/recipes": /BlockNoteEditor\.create|@milkdown\/kit/,
   "browser/recovery": /\(copy\)/,
+  "browser/textbook": /^\/\/ poll/,
   "browser/tutorials": /^(\/\/|<!--) (main\.js|server\.mjs|index\.html)/,
   frameworks: /^\/\/ (Svelte|Vue|Solid)/,
   "frameworks.forms": /^(\/\/|<!--) CardForm\.|function Note\(/,

@@ -10,6 +10,7 @@ export const EDITS = {
   VectorClock: (east, west) => [east.increment(), west.increment(), east.increment()],
   LwwRegister: (east, west) => [east.set("first"), west.set(VALUES), east.set({ all: VALUES })],
   MvRegister: (east, west) => [east.set("first"), east.clear(), east.set(VALUES), west.set(7), west.resolve(([only]) => -only)],
+  CounterMap: (east, west) => [west.increment("cleared"), west.clear(), east.increment("tea", 300), west.decrement("tea"), east.increment("grüß"), east.delete("grüß")],
   OrSet: (east, west) => [west.add("cleared"), west.clear(), ...VALUES.map((value) => east.add(value)), west.add(-7), east.delete(-7), east.delete(true)],
 };
 

@@ -1,6 +1,7 @@
 // Compiled without the main entry, and never run. Each line below a `@ts-expect-error` has to be refused.
 import {
   type Causality,
+  CounterMap,
   type Delta,
   GCounter,
   LwwRegister,
@@ -27,6 +28,18 @@ export const dates = new OrSet<Date>();
 
 const anything = new OrSet();
 anything.merge(new OrSet().add({ name: "tea", sizes: [1, 2] }));
+
+export const inferred: OrSet<string> = new OrSet(["milk"]);
+tags.merge(added.encode().buffer);
+tags.subscribe((delta) => delta && tags.clone().merge(delta));
+
+const votes = new CounterMap({ tea: 1 });
+votes.merge(new CounterMap(new Map([["tea", 2]])).increment("tea"));
+export const count: number = votes.get("tea");
+// @ts-expect-error: keys are strings
+votes.increment(7);
+// @ts-expect-error: a clock has no initial content
+export const begun = new VectorClock({ east: 1 });
 
 const visits = new GCounter();
 // @ts-expect-error: another counter
