@@ -19,9 +19,10 @@
 //! A buffer that holds a kind above 17 begins with 0xC2. Early releases take an unknown kind for damage, but ask for an update
 //! when they meet a higher version.
 //!
-//! A decoder encodes again what it has read and compares the bytes. So it accepts only the canonical encoding of a
-//! value. There is one exception: it also reads more than 256 structs with more than 256 fields as release `b7c24c6`
-//! spells them.
+//! Decoding accepts only the canonical encoding of a value. Wherever an encoder has a choice, such as of an order, a
+//! layout or a width, the reader checks that choice as it reads. Only elements and stores of the user's own types are
+//! encoded again and compared, as nothing is known of how they read. There is one exception: more than 256 structs with
+//! more than 256 fields are also read as release `b7c24c6` spells them.
 //!
 //! These bytes have no checksum. [`Causal::encode_checked`](crate::Causal::encode_checked) adds one around them.
 
@@ -150,14 +151,15 @@ impl Kind {
     }
 
     pub(crate) fn from_code(code: u8) -> Option<Self> {
-        Self::KNOWN.iter().copied().find(|kind| kind.code() == code)
+        // The codes count from 1, in the order of this list.
+        Self::KNOWN.get(usize::from(code).checked_sub(1)?).copied()
     }
 
     /// Returns whether a store of this kind may implement `DotStore::decode_one`, the fast path that reads a delta of
     /// one entry without building a store. A `GMap` of any other kind gives up that path before it reads a key in vain.
     pub(crate) const fn has_single_reader(self) -> bool {
-        use Kind::{GMap, List, LwwRegister, OrMap, Record, RichText, Text};
-        matches!(self, Text | RichText | LwwRegister | Record | OrMap | GMap | List)
+        use Kind::{GMap, GSet, List, LwwRegister, MvRegister, OrMap, OrSet, Record, RichText, Text};
+        matches!(self, Text | RichText | LwwRegister | MvRegister | GSet | OrSet | Record | OrMap | GMap | List)
     }
 
     /// Returns whether containers of this kind can be values of an [`OrMap`](crate::OrMap), where their key may be

@@ -96,10 +96,10 @@ impl Canonical for Value {
         to.into_bytes()
     }
 
-    fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
+    fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::within(bytes, 0, &no_ids, limits);
-        let value = from.value()?;
+        let value = from.checking(checks_spelling, Decoder::value)?;
         if from.remaining() > 0 { Err(from.error(DecodeErrorKind::TooLong)) } else { Ok(value) }
     }
 }
@@ -236,6 +236,12 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         column::read(count, tag, from)
     }
+
+    /// Reads a column of one.
+    #[doc(hidden)]
+    fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        Self::read_column(1, tag, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
+    }
 }
 
 impl Element for Value {
@@ -286,12 +292,21 @@ macro_rules! integers {
             }
 
             fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-                let mut items = Vec::new();
+                let mut items = Vec::with_capacity(count.min(from.remaining()));
                 from.$read(count, tag, &mut |int| {
                     items.push(Self::try_from(int).ok()?);
                     Some(())
                 })?;
                 Ok(items)
+            }
+
+            fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+                let mut item = 0;
+                from.$read(1, tag, &mut |int| {
+                    item = Self::try_from(int).ok()?;
+                    Some(())
+                })?;
+                Ok(item)
             }
         }
     )+};
@@ -363,9 +378,15 @@ impl Element for String {
     }
 
     fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let mut items = Vec::new();
+        let mut items = Vec::with_capacity(count.min(from.remaining()));
         from.texts(count, tag, &mut |text| items.push(text.to_owned()))?;
         Ok(items)
+    }
+
+    fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let mut item = Self::new();
+        from.texts(1, tag, &mut |text| item = text.to_owned())?;
+        Ok(item)
     }
 }
 

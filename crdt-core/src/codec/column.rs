@@ -52,6 +52,33 @@ const TAGS: [ColumnTag; 13] = [
 const WIDTHS: [(ColumnTag, usize); 4] =
     [(ColumnTag::Unsigned1, 1), (ColumnTag::Unsigned2, 2), (ColumnTag::Unsigned4, 4), (ColumnTag::Unsigned8, 8)];
 
+/// Returns the tag and the narrowest width for `count` integers from 0 up. `bits` has each bit that is set in any of
+/// them, and `varints_len` tells how many bytes they take as varints.
+#[inline]
+fn unsigned_layout(count: usize, bits: u64, varints_len: impl FnOnce() -> usize) -> (ColumnTag, usize) {
+    let (tag, width) =
+        *WIDTHS.iter().find(|(_, width)| *width == 8 || bits >> (8 * width) == 0).expect("8 bytes hold any");
+
+    // Only where some take fewer bytes than the widest can varints win.
+    if width > 1 && varints_len() < count * width { (ColumnTag::Unsigned, width) } else { (tag, width) }
+}
+
+/// Reads an integer of one of the fixed widths.
+#[inline]
+fn little_endian(octets: &[u8]) -> u64 {
+    match *octets {
+        [only] => only.into(),
+        [low, high] => u16::from_le_bytes([low, high]).into(),
+        [first, second, third, fourth] => u32::from_le_bytes([first, second, third, fourth]).into(),
+        _ => u64::from_le_bytes(octets.try_into().expect("eight bytes")),
+    }
+}
+
+/// Returns whether a column in which all values are of this one's type names that type once.
+fn has_own_column(value: &Value) -> bool {
+    !matches!(value, Value::Null | Value::List(_) | Value::Record(_))
+}
+
 impl Encoder<'_> {
     fn tag(&mut self, tag: ColumnTag) {
         self.byte(tag as u8);
@@ -69,32 +96,19 @@ impl Encoder<'_> {
 
     /// Writes a column of `count` integers from 0 up.
     pub fn unsigned(&mut self, count: usize, int: impl Fn(usize) -> u64) {
-        let highest = (0..count).map(&int).max().unwrap_or(0);
-        let (tag, width) =
-            *WIDTHS.iter().find(|(_, width)| *width == 8 || highest >> (8 * width) == 0).expect("8 bytes hold any");
-
-        // Only where some take fewer bytes than the widest can varints win.
-        let fixed = count * width;
-        let varints = width > 1 && (0..count).map(|at| varint_len(int(at))).sum::<usize>() < fixed;
-        if varints {
-            self.tag(ColumnTag::Unsigned);
+        let bits = (0..count).fold(0, |bits, at| bits | int(at));
+        let (tag, width) = unsigned_layout(count, bits, || (0..count).map(|at| varint_len(int(at))).sum());
+        self.tag(tag);
+        if tag == ColumnTag::Unsigned {
             for at in 0..count {
                 self.varint(int(at));
             }
         } else {
-            self.tag(tag);
-            self.out.reserve(fixed);
-            match width {
-                8 => {
-                    for at in 0..count {
-                        self.out.extend_from_slice(&int(at).to_le_bytes());
-                    }
-                }
-                width => {
-                    for at in 0..count {
-                        self.out.extend_from_slice(&int(at).to_le_bytes()[..width]);
-                    }
-                }
+            // Eight bytes are stored in one step, whereas copying fewer takes a call. The next integer overwrites the rest.
+            self.out.reserve(count * width + (8 - width));
+            for at in 0..count {
+                self.out.extend_from_slice(&int(at).to_le_bytes());
+                self.out.truncate(self.out.len() - (8 - width));
             }
         }
     }
@@ -231,12 +245,38 @@ impl Decoder<'_> {
     /// If the column is damaged or of another type.
     pub fn column<T: Element>(&mut self, count: usize) -> Result<Vec<T>, DecodeError> {
         let tag = self.tag()?;
-        if count > 0 && self.typing == super::Typing::Converting && !cfg!(crdt_small) {
+        if count == 0 {
+            self.spelled_at(self.tag_position(), tag == ColumnTag::Mixed)?;
+            return Ok(Vec::new());
+        }
+        if self.typing == super::Typing::Converting && !cfg!(crdt_small) {
             let elements =
                 Value::read_column(count, tag, self)?.iter().map(crate::value::convert::element).collect::<Option<_>>();
             return elements.ok_or_else(|| self.error(DecodeErrorKind::OtherType));
         }
-        if count == 0 { Ok(Vec::new()) } else { T::read_column(count, tag, self) }
+        T::read_column(count, tag, self)
+    }
+
+    /// Reads a column of one element. It does not convert values.
+    #[inline]
+    pub(crate) fn only_element<T: Element>(&mut self) -> Result<T, DecodeError> {
+        let tag = self.tag()?;
+        T::read_one(tag, self)
+    }
+
+    /// Returns whether elements are in the order of the values that they are written as here.
+    pub(crate) fn is_sorted<T: Element>(&self, items: &[T]) -> bool {
+        if T::ORDERED_AS_VALUES || items.len() < 2 {
+            return items.is_sorted();
+        }
+
+        let is_in_struct = self.typing != super::Typing::Unchecked;
+        items.is_sorted_by_key(if is_in_struct { T::to_value } else { T::to_value_with_floats_as_text })
+    }
+
+    /// Returns the position of the tag that was just read.
+    fn tag_position(&self) -> usize {
+        self.position().saturating_sub(1)
     }
 
     /// Reads a column of `count` integers from 0 up and passes each to `take`, which returns `None` if the integer does
@@ -250,12 +290,16 @@ impl Decoder<'_> {
         tag: ColumnTag,
         take: &mut dyn FnMut(u64) -> Option<()>,
     ) -> Result<(), DecodeError> {
+        let tag_position = self.tag_position();
+        let start = self.position();
+        let mut bits = 0;
         if tag == ColumnTag::Unsigned {
             for _ in 0..count {
                 let int = self.varint()?;
+                bits |= int;
                 take(int).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
             }
-            return Ok(());
+            return self.spelled_at(tag_position, unsigned_layout(count, bits, || self.position() - start).0 == tag);
         }
 
         let Some((_, width)) = WIDTHS.iter().find(|(fixed, _)| *fixed == tag) else {
@@ -263,12 +307,13 @@ impl Decoder<'_> {
         };
 
         let octets = count.checked_mul(*width).ok_or_else(|| self.error(DecodeErrorKind::TooShort))?;
-        for octets in self.raw(octets)?.chunks_exact(*width) {
-            let mut int = [0; 8];
-            int[..*width].copy_from_slice(octets);
-            take(u64::from_le_bytes(int)).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
+        let mut varints_len = 0;
+        for int in self.raw(octets)?.chunks_exact(*width).map(little_endian) {
+            bits |= int;
+            varints_len += varint_len(int);
+            take(int).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
         }
-        Ok(())
+        self.spelled_at(tag_position, unsigned_layout(count, bits, || varints_len).0 == tag)
     }
 
     /// Reads a column of `count` integers of either sign, like [`read_unsigned`](Self::read_unsigned).
@@ -284,11 +329,15 @@ impl Decoder<'_> {
         if tag != ColumnTag::Signed {
             return self.read_unsigned(count, tag, &mut |int| take(i128::from(int)));
         }
+
+        let tag_position = self.tag_position();
+        let mut are_unsigned = true;
         for _ in 0..count {
-            let int = self.varint_128()?;
-            take(unzigzag(int)).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
+            let int = unzigzag(self.varint_128()?);
+            are_unsigned &= u64::try_from(int).is_ok();
+            take(int).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
         }
-        Ok(())
+        self.spelled_at(tag_position, !are_unsigned)
     }
 
     /// Reads a column of `count` texts and passes each to `take`.
@@ -315,19 +364,24 @@ impl Decoder<'_> {
         alike: bool,
         take: &mut dyn FnMut(&[u8]) -> Option<()>,
     ) -> Result<(), DecodeError> {
+        let tag_position = self.tag_position();
         let len = if alike { Some(self.len()?) } else { None };
         if len == Some(0) {
             return Err(self.error(DecodeErrorKind::NotCanonical));
         }
+
+        let mut first_len = None;
+        let mut are_alike = true;
         for _ in 0..count {
             let len = match len {
                 Some(len) => len,
                 None => self.len()?,
             };
+            are_alike &= len > 0 && len == *first_len.get_or_insert(len);
             let octets = self.raw(len)?;
             take(octets).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
         }
-        Ok(())
+        self.spelled_at(tag_position, alike == are_alike)
     }
 
     fn len(&mut self) -> Result<usize, DecodeError> {
@@ -347,11 +401,16 @@ impl Decoder<'_> {
     ) -> Result<(), DecodeError> {
         match tag {
             ColumnTag::Mixed => {
+                let tag_position = self.tag_position();
+                let mut first_type = None;
+                let mut are_mixed = false;
                 for _ in 0..count {
                     let value = self.value()?;
+                    let its_type = core::mem::discriminant(&value);
+                    are_mixed |= !has_own_column(&value) || its_type != *first_type.get_or_insert(its_type);
                     take(value).ok_or_else(|| self.error(DecodeErrorKind::OtherType))?;
                 }
-                Ok(())
+                self.spelled_at(tag_position, are_mixed)
             }
             ColumnTag::TextsAlike | ColumnTag::Texts => {
                 let mut refused = false;
@@ -385,7 +444,10 @@ impl Decoder<'_> {
 
     fn float(&mut self) -> Result<Float, DecodeError> {
         let bits = self.raw(8)?.try_into().expect("eight bytes");
-        Float::new(f64::from_le_bytes(bits)).ok_or_else(|| self.error(DecodeErrorKind::NotFinite))
+        let float = Float::new(f64::from_le_bytes(bits)).ok_or_else(|| self.error(DecodeErrorKind::NotFinite))?;
+        // −0 has become 0.
+        self.spelled(float.get().to_le_bytes() == bits)?;
+        Ok(float)
     }
 
     fn text(&mut self) -> Result<String, DecodeError> {
@@ -394,8 +456,8 @@ impl Decoder<'_> {
         core::str::from_utf8(octets).map(str::to_owned).map_err(|_| self.error(DecodeErrorKind::NotText))
     }
 
-    /// Reads a single value that [`Encoder::value`] wrote. It accepts encodings that are not canonical. Where that
-    /// matters, encode the value again and compare.
+    /// Reads a single value that [`Encoder::value`] wrote. The only encoding that it accepts although it is not
+    /// canonical is −0 for 0. [`Canonical::decode`](super::Canonical::decode) refuses that, too.
     ///
     /// # Errors
     /// If the bytes are damaged.

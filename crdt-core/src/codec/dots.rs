@@ -5,9 +5,11 @@
 //! minus 1. The first gap counts from the `origin` at which the column starts.
 
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
+use super::encode::varint_len;
 use super::ids::Origin;
-use super::packed::Frame;
+use super::packed::{Bounds, Frame};
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
@@ -84,7 +86,7 @@ impl Encoder<'_> {
             let counters = || dots().map(Dot::counter);
             let ids_frame = Frame::of(ids.iter().copied());
             let counters_frame = Frame::of(counters());
-            if ids_frame.len(ids.len()) + counters_frame.len(ids.len()) < self.out.len() - start - 1 {
+            if is_packed(&ids_frame, &counters_frame, ids.len(), self.out.len() - start - 1) {
                 self.out.truncate(start);
                 self.byte(PACKED);
                 self.packed(&ids_frame, ids.iter().copied());
@@ -96,6 +98,11 @@ impl Encoder<'_> {
     /// The same as [`dots`](Self::dots) of one store.
     pub(crate) fn dots_of_one(&mut self, dots: impl Iterator<Item = Dot>, run_max: usize) {
         self.segments(core::iter::once(dots), run_max);
+    }
+
+    /// The same as [`dots`](Self::dots) of one store with one dot.
+    pub(crate) fn only_dot(&mut self, dot: Dot) {
+        self.segment(None, dot, LAST);
     }
 
     /// Writes the dots of some stores as segments of up to `run_max` dots, and marks the last segment of each store.
@@ -122,26 +129,48 @@ impl Encoder<'_> {
     /// Writes the segment that begins at `first`. `column` is the end of the previous segment, if there is one. `low`
     /// has the bits of the byte apart from the gap: the length and `LAST`.
     fn segment(&mut self, column: Option<Origin>, first: Dot, low: u8) {
-        let index = self.index_of(first.replica());
-        let counter = first.counter();
-        let (same, from) = match column.or(self.origin) {
-            Some(column) => (column.replica == first.replica(), column.last),
-            None => (false, 0),
-        };
         // A varint follows an escape. If it is even, it has the rest of a long gap. If it is odd, it names a replica,
-        // and the counter follows in full: a gap can neither change the replica nor lead backwards.
-        if same && counter > from {
-            let gap = counter - from - 1;
+        // and the counter follows in full.
+        if let Some(gap) = column.or(self.origin).and_then(|column| gap_to(column, first)) {
             self.byte(low | (gap.min(ESCAPE) as u8) << 4);
             if gap >= ESCAPE {
                 self.varint((gap - ESCAPE) << 1);
             }
         } else {
             self.byte(low | (ESCAPE as u8) << 4);
-            self.varint(index << 1 | 1);
-            self.varint(counter - 1);
+            self.varint(self.index_of(first.replica()) << 1 | 1);
+            self.varint(first.counter() - 1);
         }
     }
+}
+
+/// Returns the gap from the end of a column to a dot. Returns `None` if a segment has to name that dot in full: a gap
+/// can neither change the replica nor lead backwards.
+fn gap_to(column: Origin, first: Dot) -> Option<u64> {
+    (column.replica == first.replica() && first.counter() > column.last).then(|| first.counter() - column.last - 1)
+}
+
+/// How many bytes a segment takes that begins at `first`, whose replica has this index.
+fn segment_len(column: Option<Origin>, first: Dot, index: u64) -> usize {
+    match column.and_then(|column| gap_to(column, first)) {
+        Some(..ESCAPE) => 1,
+        Some(gap) => 1 + varint_len((gap - ESCAPE) << 1),
+        None => 1 + varint_len(index << 1 | 1) + varint_len(first.counter() - 1),
+    }
+}
+
+/// Returns whether `count` stores of one dot each are packed in these frames, if their segments take so many bytes.
+fn is_packed(ids: &Frame, counters: &Frame, count: usize, segments_len: usize) -> bool {
+    ids.len(count) + counters.len(count) < segments_len
+}
+
+/// A segment that was read.
+struct Segment {
+    run: DotRun,
+    /// Whether it is the last one of its store.
+    is_last: bool,
+    /// The index of its replica, if it names one.
+    index: Option<u64>,
 }
 
 fn follows(before: Dot, after: Dot) -> bool {
@@ -311,6 +340,7 @@ impl Decoder<'_> {
         run_max: usize,
         take: &mut dyn FnMut(&mut Self, &mut R, DotRun) -> Result<(), DecodeError>,
     ) -> Result<Vec<R>, DecodeError> {
+        let start = self.position();
         if count > 1 {
             match self.byte()? {
                 SEGMENTS => {}
@@ -319,54 +349,100 @@ impl Decoder<'_> {
             }
         }
 
-        let mut stores = Vec::new();
+        let mut stores = Vec::with_capacity(count.min(self.remaining()));
         // `column` is the dot from which the next gap counts. There is no origin if the table of replica ids is empty,
         // and then no dot can be valid.
         let mut column = self.origin.ok_or_else(|| self.error(DecodeErrorKind::UnknownId))?;
+
+        // While each store has one dot, these bounds tell what packing would take.
+        let mut is_packable = count > 1;
+        let mut ids = Bounds::default();
+        let mut counters = Bounds::default();
         for _ in 0..count {
             let mut dots = R::default();
-            let mut before = None;
+            let mut before: Option<DotRun> = None;
             loop {
-                let byte = self.byte()?;
-                let len = u64::from(byte & 0x0f) + 1;
-                if len > run_max as u64 {
-                    return Err(self.error(DecodeErrorKind::NotCanonical));
+                let Segment { run, is_last, index } = self.segment(&mut column, run_max)?;
+                if let Some(before) = before.replace(run) {
+                    self.check_order(before, run, run_max)?;
                 }
 
-                // After an escape, an even varint has the rest of a long gap. An odd one has the index of a replica,
-                // and is followed by the first counter minus 1.
-                let mut gap = u64::from(byte >> 4 & 0x07);
-                let first = if gap < ESCAPE {
-                    self.counter(column.last + 1, gap)?
-                } else {
-                    gap = self.varint()?;
-                    if gap & 1 == 0 {
-                        self.counter(column.last + 1 + ESCAPE, gap >> 1)?
-                    } else {
-                        column.replica = self.id(gap >> 1)?;
-                        let before = self.varint()?;
-                        self.counter(1, before)?
+                is_packable &= is_last && run.len() == 1;
+                if is_packable {
+                    counters.include(column.last);
+                    match index {
+                        Some(index) => ids.include(index),
+                        None if stores.is_empty() => ids.include(self.table().index_of(column.replica).unwrap_or(0)),
+                        None => {}
                     }
-                };
-
-                column.last = self.counter(first, len - 1)?;
-                let run = DotRun::known(Dot::known(column.replica, first), len);
-                // The dots of a store must ascend. A store inserts each dot in order, so descending ones would each
-                // move all that came before.
-                match before.replace(run.last()) {
-                    Some(before) if before == run.first() => return Err(self.error(DecodeErrorKind::DotTwice)),
-                    Some(before) if before > run.first() => return Err(self.error(DecodeErrorKind::NotCanonical)),
-                    _ => {}
                 }
 
                 take(self, &mut dots, run)?;
-                if byte & LAST != 0 {
+                if is_last {
                     break;
                 }
             }
             stores.push(dots);
         }
+
+        if is_packable {
+            self.spelled_at(start, !is_packed(&ids.frame(), &counters.frame(), count, self.position() - start - 1))?;
+        }
         Ok(stores)
+    }
+
+    /// Reads the canonical dots of one store with one dot. Returns `None` for all other bytes. The decoder must check
+    /// the spelling.
+    pub(crate) fn only_dot(&mut self) -> Option<Dot> {
+        let mut column = self.origin?;
+        let segment = self.segment(&mut column, 1).ok().filter(|segment| segment.is_last)?;
+        self.charge(1).ok()?;
+        Some(segment.run.first())
+    }
+
+    /// Reads a segment of up to `run_max` dots, and moves `column` to its end.
+    #[cfg_attr(not(crdt_small), inline(always))]
+    fn segment(&mut self, column: &mut Origin, run_max: usize) -> Result<Segment, DecodeError> {
+        let byte = self.byte()?;
+        let len = u64::from(byte & 0x0f) + 1;
+        if len > run_max as u64 {
+            return Err(self.error(DecodeErrorKind::NotCanonical));
+        }
+
+        // After an escape, an even varint has the rest of a long gap. An odd one has the index of a replica, and is
+        // followed by the first counter minus 1.
+        let gap = u64::from(byte >> 4 & 0x07);
+        let mut index = None;
+        let first = if gap < ESCAPE {
+            Dot::known(column.replica, self.counter(column.last + 1, gap)?)
+        } else {
+            let escaped = self.varint()?;
+            if escaped & 1 == 0 {
+                Dot::known(column.replica, self.counter(column.last + 1 + ESCAPE, escaped >> 1)?)
+            } else {
+                index = Some(escaped >> 1);
+                let replica = self.id(escaped >> 1)?;
+                let before = self.varint()?;
+                let first = Dot::known(replica, self.counter(1, before)?);
+                self.spelled(gap_to(*column, first).is_none())?;
+                first
+            }
+        };
+
+        *column = Origin { replica: first.replica(), last: self.counter(first.counter(), len - 1)? };
+        Ok(Segment { run: DotRun::known(first, len), is_last: byte & LAST != 0, index })
+    }
+
+    /// Checks a segment against the one before it in its store.
+    fn check_order(&self, before: DotRun, run: DotRun, run_max: usize) -> Result<(), DecodeError> {
+        // The dots of a store must ascend. A store inserts each dot in order, so descending ones would each move all
+        // that came before.
+        match before.last().cmp(&run.first()) {
+            Ordering::Equal => Err(self.error(DecodeErrorKind::DotTwice)),
+            Ordering::Greater => Err(self.error(DecodeErrorKind::NotCanonical)),
+            // A run goes on in another segment only if the first one is full.
+            Ordering::Less => self.spelled(before.len() == run_max as u64 || !follows(before.last(), run.first())),
+        }
     }
 
     pub(crate) fn charge(&mut self, entries: u64) -> Result<(), DecodeError> {
@@ -384,15 +460,26 @@ impl Decoder<'_> {
         if count as u64 > self.entries_left {
             return Err(self.error(DecodeErrorKind::TooManyEntries));
         }
+
+        let start = self.position() - 1;
         let ids = self.packed(count)?;
         let counters = self.packed(count)?;
+        let packed_len = self.position() - start - 1;
+
         let mut stores = Vec::new();
-        for (id, counter) in ids.into_iter().zip(counters) {
+        let mut column = self.origin;
+        let mut segments_len = 0;
+        for (index, counter) in ids.into_iter().zip(counters) {
+            let dot = Dot::known(self.id(index)?, self.counter(0, counter)?);
+            segments_len += segment_len(column, dot, index);
+            column = Some(Origin { replica: dot.replica(), last: counter });
+
             let mut dots = R::default();
-            let dot = Dot::known(self.id(id)?, self.counter(0, counter)?);
             take(self, &mut dots, dot.into())?;
             stores.push(dots);
         }
+
+        self.spelled_at(start, packed_len < segments_len)?;
         Ok(stores)
     }
 }

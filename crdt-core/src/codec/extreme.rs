@@ -7,9 +7,14 @@ use crate::Value;
 use crate::merge::{Max, Min};
 use crate::value::Element;
 
-fn read<T: Element>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
-    let value = Value::read(bytes, limits, false)?;
-    T::from_value(value).ok_or(DecodeError { at: 0, kind: DecodeErrorKind::OtherType })
+fn read<T: Element>(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<T, DecodeError> {
+    let value = Value::read(bytes, limits, checks_spelling)?;
+    let given = (checks_spelling && !T::HAS_ONE_SPELLING).then(|| value.clone());
+    let element = T::from_value(value).ok_or(DecodeError { at: 0, kind: DecodeErrorKind::OtherType })?;
+    if given.is_some_and(|given| given != element.to_value_with_floats_as_text()) {
+        return Err(DecodeError { at: 0, kind: DecodeErrorKind::NotCanonical });
+    }
+    Ok(element)
 }
 
 macro_rules! extremes {
@@ -20,8 +25,8 @@ macro_rules! extremes {
                 self.0.to_value_with_floats_as_text().encode()
             }
 
-            fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
-                read(bytes, limits).map(Self)
+            fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+                read(bytes, limits, checks_spelling).map(Self)
             }
         }
 
@@ -31,8 +36,8 @@ macro_rules! extremes {
                 self.as_ref().map(|extreme| extreme.0.clone()).to_value_with_floats_as_text().encode()
             }
 
-            fn read(bytes: &[u8], limits: DecodeLimits, _: bool) -> Result<Self, DecodeError> {
-                Ok(read::<Option<T>>(bytes, limits)?.map($extreme))
+            fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
+                Ok(read::<Option<T>>(bytes, limits, checks_spelling)?.map($extreme))
             }
         }
     )+};

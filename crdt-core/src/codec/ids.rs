@@ -5,7 +5,11 @@ use alloc::vec::Vec;
 use crate::ReplicaId;
 use crate::clock::by_id::ById;
 use crate::clock::dot::Dot;
+use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
+
+/// The ids of a table. Those of a small delta need no allocation.
+type IdList = SmallVec<ReplicaId, 4>;
 
 /// A table of replica ids. [`Encoder`](super::Encoder) and [`Decoder`](super::Decoder) write an id as its index in this
 /// table.
@@ -26,21 +30,16 @@ use crate::collections::sort::Sort as _;
 /// ```
 #[derive(Clone, Default)]
 pub struct Ids {
-    ids: Vec<ReplicaId>,
+    ids: IdList,
     index: Index,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 enum Index {
     /// The ids ascend: they are searched, which no choice of ids makes slow.
+    #[default]
     Ascending,
     Keyed(ById<u32>),
-}
-
-impl Default for Index {
-    fn default() -> Self {
-        Self::Keyed(ById::default())
-    }
 }
 
 /// Where a column of dots starts: before the first dot of the table's first id, unless something else is known.
@@ -61,7 +60,7 @@ impl Ids {
     /// attacker could choose ids that collide.
     #[must_use]
     pub fn with_seed(seed: u64) -> Self {
-        Self { ids: Vec::new(), index: Index::Keyed(ById::with_seed(seed)) }
+        Self { ids: IdList::new(), index: Index::Keyed(ById::with_seed(seed)) }
     }
 
     /// Returns the seed, or 0 for a table made by [`ascending`](Self::ascending), which needs none.
@@ -76,10 +75,39 @@ impl Ids {
     /// Makes a table of these ids in ascending order, without duplicates.
     #[must_use]
     pub fn ascending(ids: impl IntoIterator<Item = ReplicaId>) -> Self {
-        let mut ids: Vec<_> = ids.into_iter().collect();
+        let mut table = Self { ids: ids.into_iter().collect(), index: Index::Ascending };
+        if !table.is_ascending() {
+            table.sort();
+        }
+        table
+    }
+
+    /// Puts the ids in ascending order, and drops duplicates.
+    fn sort(&mut self) {
+        let mut ids = Vec::from(self.as_slice());
         ids.order();
         ids.dedup();
-        Self { ids, index: Index::Ascending }
+        self.ids = ids.into_iter().collect();
+    }
+
+    /// Makes the table that a buffer lists, with each id in 16 bytes. Returns `None` if it has an id twice.
+    #[inline]
+    pub(crate) fn listed(ids: &[[u8; 16]], seed: u64) -> Option<Self> {
+        let table = Self { ids: ids.iter().map(|id| ReplicaId::from_bytes(*id)).collect(), index: Index::Ascending };
+        if table.is_ascending() { Some(table) } else { table.keyed(seed) }
+    }
+
+    /// Returns these ids with a hash table, or `None` if one is there twice.
+    #[cold]
+    fn keyed(&self, seed: u64) -> Option<Self> {
+        let mut table = Self::with_seed(seed);
+        self.ids.iter().all(|id| table.insert(*id)).then_some(table)
+    }
+
+    /// Returns whether each id is above the one before it.
+    #[inline]
+    pub(crate) fn is_ascending(&self) -> bool {
+        self.ids.is_sorted_by(|before, after| before < after)
     }
 
     /// Adds an id at the next index. Returns false if the table already has it.
@@ -138,6 +166,7 @@ impl Ids {
         self.ids.is_empty()
     }
 
+    #[inline]
     pub(super) fn origin(&self) -> Option<Origin> {
         self.ids.first().map(|first| Origin { replica: *first, last: 0 })
     }

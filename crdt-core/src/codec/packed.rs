@@ -6,7 +6,34 @@ use super::encode::varint_len;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::Timestamp;
 
+/// The lowest and the highest of some integers. Its default is that of no integers.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds {
+    lowest: u64,
+    highest: u64,
+}
+
+impl Default for Bounds {
+    fn default() -> Self {
+        Self { lowest: u64::MAX, highest: 0 }
+    }
+}
+
+impl Bounds {
+    pub(super) fn include(&mut self, int: u64) {
+        self.lowest = self.lowest.min(int);
+        self.highest = self.highest.max(int);
+    }
+
+    /// Returns the narrowest frame that holds the integers.
+    pub(super) fn frame(self) -> Frame {
+        let base = self.lowest.min(self.highest);
+        Frame { base, width: (self.highest - base).bit_width() as usize }
+    }
+}
+
 /// The lowest of some integers, and how many bits the highest distance from it takes.
+#[derive(PartialEq)]
 pub(super) struct Frame {
     base: u64,
     width: usize,
@@ -14,12 +41,9 @@ pub(super) struct Frame {
 
 impl Frame {
     pub(super) fn of(ints: impl Iterator<Item = u64>) -> Self {
-        let bounds = ints.fold(None, |bounds, int| match bounds {
-            None => Some((int, int)),
-            Some((low, high)) => Some((int.min(low), int.max(high))),
-        });
-        let (base, highest) = bounds.unwrap_or((0, 0));
-        Self { base, width: (highest - base).bit_width() as usize }
+        let mut bounds = Bounds::default();
+        ints.for_each(|int| bounds.include(int));
+        bounds.frame()
     }
 
     /// How many bytes `count` integers take in it.
@@ -70,6 +94,7 @@ impl Decoder<'_> {
     /// Reads `count` integers that `Encoder::packed` wrote. The caller must have bounded `count`: equal integers take
     /// no bytes at all, so the length of the input does not limit the allocation.
     pub(super) fn packed(&mut self, count: usize) -> Result<Vec<u64>, DecodeError> {
+        let start = self.position();
         let base = self.varint()?;
         let width = usize::from(self.byte()?);
         if width > 64 {
@@ -92,6 +117,9 @@ impl Decoder<'_> {
             bits >>= width;
             filled -= width;
         }
+
+        // What is left in `bits` pads the last byte.
+        self.spelled_at(start, bits == 0 && Frame::of(ints.iter().copied()) == Frame { base, width })?;
         Ok(ints)
     }
 
@@ -102,12 +130,28 @@ impl Decoder<'_> {
     pub fn stamps(&mut self, count: usize) -> Result<Vec<Timestamp>, DecodeError> {
         let ms = self.packed(count)?;
         let counters = self.packed(count)?;
-        let stamp = |(ms, counter): (u64, u64)| {
-            let counter = u16::try_from(counter).ok()?;
-            (ms >> 48 == 0).then(|| Timestamp::new(ms, counter))
-        };
-        let stamps = ms.into_iter().zip(counters).map(|pair| stamp(pair).ok_or(DecodeErrorKind::TooLarge));
-        stamps.collect::<Result<Vec<_>, _>>().map_err(|kind| self.error(kind))
+        ms.into_iter().zip(counters).map(|(ms, counter)| self.stamp(ms, counter)).collect()
+    }
+
+    /// Reads a column of one timestamp, and always checks its spelling.
+    pub(crate) fn only_stamp(&mut self) -> Result<Timestamp, DecodeError> {
+        let ms = self.only_packed()?;
+        let counter = self.only_packed()?;
+        self.stamp(ms, counter)
+    }
+
+    /// Reads one packed integer, which is the base of a frame of width 0.
+    #[inline]
+    fn only_packed(&mut self) -> Result<u64, DecodeError> {
+        let base = self.varint()?;
+        if self.byte()? == 0 { Ok(base) } else { Err(self.error(DecodeErrorKind::NotCanonical)) }
+    }
+
+    fn stamp(&self, ms: u64, counter: u64) -> Result<Timestamp, DecodeError> {
+        match u16::try_from(counter) {
+            Ok(counter) if ms >> 48 == 0 => Ok(Timestamp::new(ms, counter)),
+            _ => Err(self.error(DecodeErrorKind::TooLarge)),
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Encodes and decodes whole buffers: a header, a table of ids, and a state, a delta or a set of dots.
 //!
-//! Each value has one canonical encoding. A decoder checks that by encoding what it has read, and comparing the bytes.
+//! Each value has one canonical encoding. A decoder refuses all others as it reads them.
 
 mod flagged;
 mod parts;
@@ -36,6 +36,7 @@ pub(crate) enum Form {
     Anchor = 7,
 }
 
+/// The forms by their numbers.
 const FORMS: [Form; 8] =
     [Form::State, Form::Delta, Form::Additions, Form::Dots, Form::Version, Form::Summary, Form::Plain, Form::Anchor];
 
@@ -65,7 +66,7 @@ pub trait Canonical: Sized {
     /// # Errors
     /// If the bytes are not the canonical encoding of a value of this type, or exceed the limits.
     fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        decode_canonical(bytes, limits)
+        Self::read(bytes, limits, true)
     }
 
     /// Reads a value. Without `checks_spelling`, it also takes encodings that are not canonical: tests encode that value
@@ -74,43 +75,16 @@ pub trait Canonical: Sized {
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError>;
 }
 
-/// Reads a value, and refuses it unless encoding it gives the same bytes.
-fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
-    let value = T::read(bytes, limits, true)?;
-    // One spelling per value: what is read must be what would be written.
-    check_spelling(&value.encode(), bytes).map(|()| value)
-}
-
 /// Decodes a state or delta whose root is the store `S`. If that fails, it tries the *flagged* encoding, in which one
 /// earlier release wrote many structs with many fields: it converts that, and decodes again. If the bytes are not
 /// flagged, it returns the first error.
 fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
-    decode_canonical(bytes, limits)
-        .or_else(|error| decode_canonical(&flagged::to_canonical::<S>(bytes, limits).ok_or(error)?, limits))
-}
-
-/// Checks that the `given` bytes equal those that their value encodes to `again`. The error has the offset of the first
-/// difference.
-pub(crate) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
-    // Compare 8 bytes at a time: in WebAssembly, `==` on slices takes a step for each byte.
-    let again_words = again.as_chunks().0;
-    let given_words = given.as_chunks().0;
-    let mut at = 0;
-    while at < again_words.len()
-        && at < given_words.len()
-        && u64::from_le_bytes(again_words[at]) == u64::from_le_bytes(given_words[at])
-    {
-        at += 1;
+    // So few bytes cannot be in the flagged encoding.
+    if bytes.len() < flagged::BYTES_MIN {
+        return T::read(bytes, limits, true);
     }
-
-    // `at` has counted equal words. From here on it counts bytes, up to the first one that differs.
-    at *= 8;
-    at += again[at..].iter().zip(&given[at..]).take_while(|(again, given)| again == given).count();
-    if at == again.len().max(given.len()) {
-        Ok(())
-    } else {
-        Err(DecodeError { at, kind: DecodeErrorKind::NotCanonical })
-    }
+    T::read(bytes, limits, true)
+        .or_else(|error| T::read(&flagged::to_canonical::<S>(bytes, limits).ok_or(error)?, limits, true))
 }
 
 /// Decodes a value; see [`Canonical::decode`].
@@ -183,7 +157,7 @@ pub(crate) fn read<T>(
     let (form, ids, position) = open(bytes, &limits, wanted)?;
     let mut from = Decoder::within(bytes, position, &ids, limits);
     let value = from.checking(checks_spelling, |from| {
-        from.spelled(from.ids().is_sorted())?;
+        from.spelled_at(2, ids.is_ascending())?;
         body(form, from)
     })?;
     if from.remaining() > 0 {
@@ -220,10 +194,10 @@ pub(crate) fn recode<T>(
 
 /// Validates and reads the header of a buffer. Returns its form, which must be among those `wanted`, its ids, and the
 /// offset of its body.
+#[cfg_attr(not(crdt_small), inline(always))]
 fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, Ids, usize), DecodeError> {
-    let mut ids = Ids::with_seed(limits.seed);
     let no_ids = Ids::default();
-    let mut from = Decoder::new(bytes, &no_ids);
+    let mut from = Decoder::within(bytes, 0, &no_ids, *limits);
     let format = from.byte()?;
 
     // The high four bits name the format, and the low four its version, which starts at 1.
@@ -236,10 +210,10 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
 
     // The second byte has the form in its high three bits, and the number of ids in its low five.
     let byte = from.byte()?;
-    let form = FORMS.into_iter().find(|form| *form as u8 == byte >> 5 && wanted.contains(form));
-    let Some(form) = form else {
+    let form = FORMS[usize::from(byte >> 5)];
+    if !wanted.contains(&form) {
         return Err(DecodeError { at: 1, kind: DecodeErrorKind::OtherForm });
-    };
+    }
 
     let mut count = usize::from(byte & 0x1f);
     if count == MANY_IDS {
@@ -247,16 +221,10 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
         count = from.count(16)?.saturating_add(MANY_IDS);
     }
 
-    for _ in 0..count {
-        let id = from.raw(16)?.try_into().expect("16 bytes");
-        // No encoder lists an id twice.
-        if !ids.insert(ReplicaId::from_bytes(id)) {
-            return Err(from.error(DecodeErrorKind::NotCanonical));
-        }
-    }
-
-    let position = from.position();
-    Ok((form, ids, position))
+    // No encoder lists an id twice.
+    let listed = from.raw(count.saturating_mul(16))?.as_chunks().0;
+    let ids = Ids::listed(listed, limits.seed).ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+    Ok((form, ids, from.position()))
 }
 
 /// Writes the outermost store: its kind and its columns, or a single 0 if it is empty.
@@ -287,9 +255,23 @@ pub(crate) fn read_root<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, Decode
     let mut again = Encoder::new(from.table());
     again.origin = from.origin;
     write_root(&store, &mut again);
-    check_spelling(&again.into_bytes(), from.between(start, from.position()))
-        .map_err(|error| DecodeError { at: start + error.at, ..error })?;
+    let again = again.into_bytes();
+    let given = from.between(start, from.position());
+    let equal_len = again.iter().zip(given).take_while(|(again, given)| again == given).count();
+    from.spelled_at(start + equal_len, again == given)?;
     Ok(store)
+}
+
+/// Like [`read_root`], for a state. That of a register mostly has one entry, which the short path reads.
+fn read_root_of_state<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, DecodeError> {
+    if const { matches!(S::KIND, Kind::MvRegister | Kind::LwwRegister) }
+        && let Some((dot, entry)) = single::read_entry::<S>(from)
+    {
+        let mut store = S::with_seed(from.seed());
+        store.graft(dot, entry);
+        return Ok(store);
+    }
+    read_root(from)
 }
 
 /// Reads a kind, and the columns of `count` stores of it. None of them may be empty.
@@ -308,6 +290,11 @@ pub(crate) fn read_store<S: DotStore>(count: usize, from: &mut Decoder<'_>) -> R
 
 fn ids_of(set: &DotSet) -> impl Iterator<Item = ReplicaId> + '_ {
     set.rows().map(|(replica, _)| replica)
+}
+
+/// Checks that the table has no more ids than the value that was read has replicas.
+pub(crate) fn check_table(from: &Decoder<'_>, replicas: usize) -> Result<(), DecodeError> {
+    from.spelled_at(1, from.ids().len() == replicas)
 }
 
 fn invalid(from: &Decoder<'_>, fault: Invalid) -> DecodeError {
@@ -332,8 +319,10 @@ impl<S: DotStore> Canonical for Causal<S> {
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         read(bytes, limits, checks_spelling, &[Form::State], |_, from| {
             let seen = from.dot_set()?;
-            let store = read_root(from)?;
-            Self::from_parts(store, seen, from.seed()).map_err(|fault| invalid(from, fault))
+            let store = read_root_of_state(from)?;
+            let state = Self::from_parts(store, seen, from.seed()).map_err(|fault| invalid(from, fault))?;
+            check_table(from, state.seen.replica_count())?;
+            Ok(state)
         })
     }
 }
@@ -399,25 +388,31 @@ impl<S: DotStore> Canonical for Delta<S> {
 
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         read(bytes, limits, checks_spelling, &[Form::Delta, Form::Additions], |form, from| {
-            let mut own = DotSet::with_seed(from.seed());
-            let mut retired = DotSet::with_seed(from.seed());
-            if form == Form::Delta {
-                own = from.dot_set()?;
-                retired = from.dot_set()?;
+            if form == Form::Additions {
+                let (entries, own) = Entries::read(from)?;
+                // A text can name a replica in full, so the table might have another id in its place.
+                from.spelled_at(1, ids_of(&own).all(|replica| from.table().index_of(replica).is_some()))?;
+                check_table(from, own.replica_count())?;
+                return Ok(Self { entries, own, retired: DotSet::with_seed(from.seed()) });
             }
 
+            let own = from.dot_set()?;
+            let retired = from.dot_set()?;
             let (entries, live) = Entries::read(from)?;
-            if form == Form::Additions {
-                own = live;
-            } else if !live.is_subset(&own) {
+            if !live.is_subset(&own) {
                 return Err(from.error(DecodeErrorKind::NotSeen));
             }
 
             // What it creates and has no entry for is retired at birth; to name it twice is another spelling.
-            if !own.intersection(&retired).is_empty() {
+            if !own.is_disjoint(&retired) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
-            Ok(Self { entries, own, retired })
+
+            let only_retired = ids_of(&retired).filter(|replica| own.row(*replica).is_none());
+            check_table(from, own.replica_count() + only_retired.count())?;
+            let delta = Self { entries, own, retired };
+            from.spelled_at(1, !delta.only_adds())?;
+            Ok(delta)
         })
     }
 }
@@ -458,7 +453,11 @@ impl Canonical for DotSet {
     }
 
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
-        read(bytes, limits, checks_spelling, &[Form::Dots], |_, from| from.dot_set())
+        read(bytes, limits, checks_spelling, &[Form::Dots], |_, from| {
+            let set = from.dot_set()?;
+            check_table(from, set.replica_count())?;
+            Ok(set)
+        })
     }
 }
 
@@ -477,6 +476,7 @@ impl Canonical for Summary {
             if !live.is_subset(&seen) {
                 return Err(from.error(DecodeErrorKind::NotSeen));
             }
+            check_table(from, seen.replica_count())?;
             Ok(Self { seen, live })
         })
     }

@@ -270,7 +270,7 @@ fn build() -> Vec<Case> {
     });
     cases.store::<EditWinsList<MvRegister<u64>>>("list-with-kept-items", |list, number| {
         let mut history = crdt_core::undo::History::new(1);
-        list.push().write(number);
+        list.push().write(u64::from(number));
         history.record(list, |list| list.remove(..1)).keep();
         history.undo(list).keep();
     });

@@ -39,6 +39,7 @@ mod sequences;
 mod serde;
 mod sorted_lists;
 mod specification;
+mod spelling;
 mod state_based;
 mod textbook;
 mod traps;

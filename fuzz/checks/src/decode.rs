@@ -5,7 +5,7 @@ use crate::history::{World, assert_valid};
 use crate::sample::{Record, Sample};
 use crdt_core::archive::Archive;
 use crdt_core::clocks::{DotSet, Summary};
-use crdt_core::codec::Canonical;
+use crdt_core::codec::{Canonical, DecodeLimits};
 use crdt_core::dot_store::DotStore;
 use crdt_core::types::counter::BoundedCounter;
 use crdt_core::types::flag::DwFlag;
@@ -113,8 +113,20 @@ const fn delta<S: Sample>(name: &'static str) -> Target {
     Target { name, check: check_delta::<S>, seeds: deltas::<S> }
 }
 
+/// Decodes bytes, and asserts that they are not refused if they are canonical. The oracle reads them without checking
+/// their spelling, and encodes the value again. Callers assert the other direction.
+fn decode<T: Canonical>(bytes: &[u8]) -> Option<T> {
+    let decoded = T::decode(bytes);
+    if let Err(error) = &decoded
+        && let Ok(value) = T::read(bytes, DecodeLimits::of_len(bytes.len()), false)
+    {
+        assert_ne!(value.encode(), bytes, "canonical bytes are refused: {error}");
+    }
+    decoded.ok()
+}
+
 fn check_canonical<T: Canonical + PartialEq + Debug>(bytes: &[u8]) -> bool {
-    let Ok(value) = T::decode(bytes) else { return false };
+    let Some(value) = decode::<T>(bytes) else { return false };
     assert_eq!(value.encode(), bytes, "accepted bytes are not canonical: {value:?}");
     true
 }
@@ -137,11 +149,11 @@ where
 
 fn check_state<S: Sample>(bytes: &[u8]) -> bool {
     // Most inputs are refused, and the lawful state takes a whole history to make.
-    Causal::<S>::decode(bytes).is_ok() && check_causal(bytes, &lawful::<S>())
+    decode::<Causal<S>>(bytes).is_some() && check_causal(bytes, &lawful::<S>())
 }
 
 fn check_used<S: Sample>(bytes: &[u8]) -> bool {
-    let Ok(mut state) = Causal::<S>::decode(bytes) else { return false };
+    let Some(mut state) = decode::<Causal<S>>(bytes) else { return false };
     let (mut peer, mut writer) = (Causal::<S>::new(), Writer::new(ReplicaId::from_u128(2)));
     peer.merge_changes(&state.to_delta());
     for number in xxhash_rust::xxh3::xxh3_64(bytes).to_le_bytes() {
@@ -159,7 +171,7 @@ fn check_used<S: Sample>(bytes: &[u8]) -> bool {
 }
 
 fn check_delta<S: Sample>(bytes: &[u8]) -> bool {
-    Delta::<S>::decode(bytes).is_ok() && check_causal_delta(bytes, &lawful::<S>())
+    decode::<Delta<S>>(bytes).is_some() && check_causal_delta(bytes, &lawful::<S>())
 }
 
 /// A `Document` reads what a struct wrote, so it is merged with one of those.
@@ -254,7 +266,7 @@ fn lawful_document() -> Causal<Document> {
 }
 
 fn check_causal<S: DotStore + Debug>(bytes: &[u8], lawful: &Causal<S>) -> bool {
-    let Ok(state) = Causal::<S>::decode(bytes) else { return false };
+    let Some(state) = decode::<Causal<S>>(bytes) else { return false };
     assert_valid(&state);
     assert_eq!(state.encode(), bytes, "accepted bytes are not canonical: {state:?}");
 
@@ -285,7 +297,7 @@ fn check_causal<S: DotStore + Debug>(bytes: &[u8], lawful: &Causal<S>) -> bool {
 }
 
 fn check_causal_delta<S: DotStore + Debug>(bytes: &[u8], lawful: &Causal<S>) -> bool {
-    let Ok(delta) = Delta::<S>::decode(bytes) else { return false };
+    let Some(delta) = decode::<Delta<S>>(bytes) else { return false };
     assert_eq!(delta.encode(), bytes, "accepted bytes are not canonical: {delta:?}");
     let mut group = delta.clone();
     assert!(!group.merge(&delta), "grouping a delta with itself changed it");

@@ -37,10 +37,6 @@ pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
 /// Converts a state or a delta from the flagged encoding to the canonical one. Returns `None` if the bytes are not
 /// such.
 pub(crate) fn to_canonical<S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Option<Vec<u8>> {
-    if bytes.len() < BYTES_MIN {
-        return None;
-    }
-
     let converted = super::read(bytes, limits, false, &[Form::State, Form::Delta, Form::Additions], |form, from| {
         // The header and the sets of dots are the same in both encodings, so they are copied. A state has its seen
         // dots, a delta its created and its retired ones, and a delta that only adds has no set.

@@ -95,8 +95,7 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// Reads the entries of a whole buffer, and returns them with their dots. The caller checks that the buffer is
-    /// canonical.
+    /// Reads the entries of a whole buffer, and returns them with their dots.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         Self::read_single(from).map_or_else(|| Self::from_store(read_root(from)?, from), Ok)
     }

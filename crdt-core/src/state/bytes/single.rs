@@ -3,6 +3,7 @@
 //! The general path puts the entries into a store and encodes that. Both paths give the same bytes. To check that,
 //! tests can turn this one off and count its uses, through `ShortPath`.
 
+use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::codec::{Decoder, Encoder};
 use crate::state::entries::Entries;
@@ -41,25 +42,33 @@ impl<S: DotStore> Entries<S> {
         let mut entries = Self::new();
         let mut dots = DotSet::with_seed(from.seed());
 
-        // Read from a copy of the decoder, which replaces `from` only on success.
-        let mut ahead = from.fork();
-
         // A single 0 stands for no entries.
-        if ahead.peek() == Some(0) {
-            ahead.byte().ok()?;
+        if from.peek() == Some(0) {
+            from.byte().ok()?;
         } else {
-            ahead.kind().ok().filter(|kind| *kind == S::KIND)?;
-            // `inside` counts one level against the limit of nesting, as the general path does.
-            ahead.is_single = true;
-            let (dot, entry) = ahead.inside(S::decode_one)?;
-            ahead.is_single = false;
+            let (dot, entry) = read_entry::<S>(from)?;
             entries.put(dot, entry, from.seed());
             dots.insert(dot);
             #[cfg(test)]
             crate::short_paths::ShortPath::Read.count();
         }
-
-        *from = ahead;
         Some((entries, dots))
     }
+}
+
+/// Reads an outermost store with one entry. Returns `None`, and leaves the decoder as it was, if the bytes need the
+/// general path or are not canonical.
+#[inline]
+pub(super) fn read_entry<S: DotStore>(from: &mut Decoder<'_>) -> Option<(Dot, S::Entry)> {
+    // Read from a copy of the decoder, which replaces `from` only on success.
+    let mut ahead = from.fork();
+    ahead.kind().ok().filter(|kind| *kind == S::KIND)?;
+
+    // `inside` counts one level against the limit of nesting, as the general path does.
+    ahead.is_single = true;
+    let entry = ahead.checking(true, |ahead| ahead.inside(S::decode_one))?;
+    ahead.is_single = false;
+
+    *from = ahead;
+    Some(entry)
 }

@@ -83,6 +83,7 @@ impl DotStore for DwFlag {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::DwFlag;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 

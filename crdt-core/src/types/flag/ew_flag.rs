@@ -81,6 +81,7 @@ impl DotStore for EwFlag {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::EwFlag;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use crate::codec::{DecodeError, Decoder, Encoder, Typing};
+use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::collections::keyed::Keyed;
 use crate::value::Element;
 
@@ -24,19 +24,9 @@ pub(super) fn read<K: Element>(sizes: &[usize], from: &mut Decoder<'_>) -> Resul
         let mut rest = keys.as_slice();
         for size in sizes {
             let (of_map, after) = rest.split_at(*size);
-            from.spelled(is_sorted(of_map, from.typing))?;
+            from.spelled(from.is_sorted(of_map))?;
             rest = after;
         }
     }
     Ok(keys)
-}
-
-fn is_sorted<K: Element>(keys: &[K], typing: Typing) -> bool {
-    if K::ORDERED_AS_VALUES || keys.len() < 2 {
-        return keys.is_sorted();
-    }
-
-    // Only the fields of a struct are read exactly.
-    let is_in_struct = typing == Typing::Exact;
-    keys.is_sorted_by_key(if is_in_struct { K::to_value } else { K::to_value_with_floats_as_text })
 }

@@ -9,7 +9,8 @@ use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::slab::SlotId;
-use crate::collections::small::{Large, large};
+use crate::collections::small::{Large, SmallVec, large};
+use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path};
 use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
@@ -155,6 +156,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::MvRegister;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -218,6 +220,17 @@ impl<T: Element> DotStore for MvRegister<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
+        // A register at the root mostly has a few values, which need no allocation.
+        if let [only] = stores
+            && cfg!(not(crdt_small))
+        {
+            let mut writes: SmallVec<&(Dot, T), 4> = only.siblings.iter().collect();
+            writes.order_by_key(|(dot, _)| *dot);
+            let values: SmallVec<&T, 4> = writes.iter().map(|(_, value)| value).collect();
+            to.dots_of_one(writes.iter().map(|(dot, _)| *dot), ENTRIES_PER_BYTE);
+            return to.column(&values);
+        }
+
         let (values, dots) = Entries::rows(stores.iter().map(|store| -> &Entries<T> { &store.siblings }));
         to.dots(dots.iter().map(|dots| dots.iter().copied()), ENTRIES_PER_BYTE);
         to.column(&values);
@@ -227,6 +240,16 @@ impl<T: Element> DotStore for MvRegister<T> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let values = from.column::<T>(siblings::total(&dots))?;
         Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings: large(siblings) }).collect())
+    }
+
+    fn encode_one(dot: Dot, value: &T, to: &mut Encoder<'_>) -> Option<()> {
+        to.only_dot(dot);
+        to.column(&[value]);
+        Some(())
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, T)> {
+        Some((from.only_dot()?, from.only_element().ok()?))
     }
 
     fn heap_bytes(&self) -> usize {

@@ -145,6 +145,8 @@ pub(super) struct Elements<T> {
     repeats: Peekable<vec::IntoIter<(usize, usize)>>,
     /// Where the element of each entry so far lies in its set; kept only if some stand under several dots.
     slots: Vec<SlotId>,
+    /// How many elements were written in full.
+    written: usize,
 }
 
 /// The element of an entry.
@@ -159,6 +161,11 @@ impl<T> Elements<T> {
     /// The elements that are left, if each stands under one dot.
     pub(super) fn without_repeats(&mut self) -> Option<&mut vec::IntoIter<T>> {
         (self.slots.is_empty() && self.repeats.peek().is_none()).then_some(&mut self.fresh)
+    }
+
+    /// Checks that each element was written in full only once, given how many elements the sets have in all.
+    pub(super) fn check_distinct(&self, distinct: usize, from: &Decoder<'_>) -> Result<(), DecodeError> {
+        from.spelled(distinct == self.written)
     }
 
     /// Has `put` put in the next entry; it says in which slot.
@@ -225,10 +232,15 @@ pub(super) fn read<T: Element>(
                 None => return Err(from.error(DecodeErrorKind::NotCanonical)),
             }
         }
+
+        // A repeat refers to the first entry of its element, and never to another repeat.
+        let is_repeat = |entry: &usize| repeats.binary_search_by_key(entry, |(at, _)| *at).is_ok();
+        from.spelled(!repeats.is_empty() && !repeats.iter().any(|(_, first)| is_repeat(first)))?;
     }
 
-    let fresh = from.column::<T>(total - repeats.len())?.into_iter();
-    Ok((dots, Elements { fresh, repeats: repeats.into_iter().peekable(), slots: Vec::new() }))
+    let written = total - repeats.len();
+    let fresh = from.column::<T>(written)?.into_iter();
+    Ok((dots, Elements { fresh, repeats: repeats.into_iter().peekable(), slots: Vec::new(), written }))
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use crate::collections::ordered::Ordered;
 use crate::collections::slab::SlotId;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
-use crate::state::bytes::{Form, read, write};
+use crate::state::bytes::{Form, check_table, read, write};
 use crate::state::store::DotStore;
 use crate::value::{Element, IntoElement};
 use crate::{Edit, Merge};
@@ -167,6 +167,7 @@ impl<T: Element> DotStore for GSet<T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::GSet;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -245,7 +246,20 @@ impl<T: Element> DotStore for GSet<T> {
             }
             store
         });
-        Ok(stores.collect())
+
+        let stores: Vec<_> = stores.collect();
+        elements.check_distinct(stores.iter().map(Self::len).sum(), from)?;
+        Ok(stores)
+    }
+
+    fn encode_one(dot: Dot, element: &T, to: &mut Encoder<'_>) -> Option<()> {
+        to.only_dot(dot);
+        to.column(&[element]);
+        Some(())
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, T)> {
+        Some((from.only_dot()?, from.only_element().ok()?))
     }
 
     fn heap_bytes(&self) -> usize {
@@ -274,10 +288,15 @@ impl<T: Element> Canonical for GSet<T> {
             }
             let count = from.count(1)?;
             let elements = from.column::<T>(count)?;
+            from.spelled(from.is_sorted(&elements))?;
+
             let mut set = Self::with_seed(from.seed());
+            set.reserve(count);
             for element in elements {
                 set.add(element);
             }
+            from.spelled(set.len() == count)?;
+            check_table(from, 0)?;
             Ok(set)
         })
     }

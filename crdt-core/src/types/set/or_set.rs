@@ -229,6 +229,7 @@ impl<T: Element> DotStore for OrSet<T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrSet;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -329,7 +330,20 @@ impl<T: Element> DotStore for OrSet<T> {
             }
             Some(store)
         });
-        stores.collect::<Option<_>>().ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))
+
+        let stores = stores.collect::<Option<Vec<_>>>().ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+        elements.check_distinct(stores.iter().map(Self::len).sum(), from)?;
+        Ok(stores)
+    }
+
+    fn encode_one(dot: Dot, element: &T, to: &mut Encoder<'_>) -> Option<()> {
+        to.only_dot(dot);
+        to.column(&[element]);
+        Some(())
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, T)> {
+        Some((from.only_dot()?, from.only_element().ok()?))
     }
 
     fn heap_bytes(&self) -> usize {

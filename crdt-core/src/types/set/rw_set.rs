@@ -153,6 +153,7 @@ impl<T: Element> DotStore for RwSet<T> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::RwSet;
+    const CHECKS_SPELLING: bool = true;
 
     crate::types::apply::plain_methods!();
 
@@ -263,6 +264,8 @@ impl<T: Element> DotStore for RwSet<T> {
             }
             stores.push(store);
         }
+
+        elements.check_distinct(stores.iter().map(|store| store.calls.len()).sum(), from)?;
         Ok(stores)
     }
 
