@@ -240,7 +240,7 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Reads a column of one.
     #[doc(hidden)]
     fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        Self::read_column(1, tag, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
+        column::read_one(tag, from)
     }
 }
 
@@ -464,6 +464,14 @@ macro_rules! byte_arrays {
 
             fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
                 column::read_byte_arrays(count, tag, from, $from)
+            }
+
+            #[inline]
+            fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+                match from.byte_arrays(1, tag) {
+                    Some(&[array]) => Ok($from(array)),
+                    _ => column::read_one(tag, from),
+                }
             }
         }
     )+};

@@ -5,12 +5,12 @@ use crate::Value;
 use crate::value::Float;
 
 /// The first bytes of encoded values.
-const NULL: u8 = 0;
-const FALSE: u8 = 1;
-const TRUE: u8 = 2;
-const INT: u8 = 3;
-const FLOAT: u8 = 5;
-const TEXT: u8 = 6;
+pub(crate) const NULL: u8 = 0;
+pub(crate) const FALSE: u8 = 1;
+pub(crate) const TRUE: u8 = 2;
+pub(crate) const INT: u8 = 3;
+pub(super) const FLOAT: u8 = 5;
+pub(crate) const TEXT: u8 = 6;
 
 /// Reads null, a boolean, a float, a small integer from 0 up, or a short string. Also returns its length in bytes.
 ///

@@ -5,8 +5,16 @@
 
 use alloc::vec::Vec;
 
+use super::short::FLOAT;
+pub(crate) use super::short::{FALSE, INT, NULL, TEXT, TRUE};
 use crate::Value;
 use crate::value::Float;
+
+/// The first bytes of encoded values, beside those of the short ones.
+const NEGATIVE: u8 = 4;
+pub(crate) const BYTES: u8 = 7;
+pub(crate) const LIST: u8 = 8;
+pub(crate) const RECORD: u8 = 9;
 
 /// A value that holds no others, or the start of one that does.
 #[derive(Clone, Copy)]
@@ -56,30 +64,30 @@ impl<'b> Token<'b> {
     #[inline(always)]
     pub(crate) fn write(self, out: &mut Vec<u8>) {
         match self {
-            Self::Null => out.push(0),
-            Self::Bool(bool) => out.push(1 + u8::from(bool)),
+            Self::Null => out.push(NULL),
+            Self::Bool(bool) => out.push(if bool { TRUE } else { FALSE }),
             Self::Int(int) => {
-                out.push(if int < 0 { 4 } else { 3 });
+                out.push(if int < 0 { NEGATIVE } else { INT });
                 write_magnitude((int ^ (int >> 127)).cast_unsigned(), out);
             }
             Self::Float(float) => {
-                out.push(5);
+                out.push(FLOAT);
                 out.extend_from_slice(&float.get().to_le_bytes());
             }
             Self::Text(text) => {
-                out.push(6);
+                out.push(TEXT);
                 write_bytes(text.as_bytes(), out);
             }
             Self::Bytes(bytes) => {
-                out.push(7);
+                out.push(BYTES);
                 write_bytes(bytes, out);
             }
             Self::List(count) => {
-                out.push(8);
+                out.push(LIST);
                 write_varint(count as u64, out);
             }
             Self::Record(count) => {
-                out.push(9);
+                out.push(RECORD);
                 write_varint(count as u64, out);
             }
         }
@@ -88,17 +96,17 @@ impl<'b> Token<'b> {
     /// Takes a token from the front of `rest`.
     #[inline]
     pub(crate) fn read(rest: &mut &'b [u8]) -> Option<Self> {
-        Some(match rest.split_off_first()? {
-            0 => Self::Null,
-            1 => Self::Bool(false),
-            2 => Self::Bool(true),
-            3 => Self::Int(read_magnitude(rest)?),
-            4 => Self::Int(!read_magnitude(rest)?),
-            5 => Self::Float(Float::new(f64::from_le_bytes(*rest.split_off(..8)?.first_chunk()?))?),
-            6 => Self::Text(str::from_utf8(read_bytes(rest)?).ok()?),
-            7 => Self::Bytes(read_bytes(rest)?),
-            8 => Self::List(read_count(rest)?),
-            9 => Self::Record(read_count(rest)?),
+        Some(match *rest.split_off_first()? {
+            NULL => Self::Null,
+            FALSE => Self::Bool(false),
+            TRUE => Self::Bool(true),
+            INT => Self::Int(read_magnitude(rest)?),
+            NEGATIVE => Self::Int(!read_magnitude(rest)?),
+            FLOAT => Self::Float(Float::new(f64::from_le_bytes(*rest.split_off(..8)?.first_chunk()?))?),
+            TEXT => Self::Text(str::from_utf8(read_bytes(rest)?).ok()?),
+            BYTES => Self::Bytes(read_bytes(rest)?),
+            LIST => Self::List(read_count(rest)?),
+            RECORD => Self::Record(read_count(rest)?),
             _ => return None,
         })
     }
@@ -131,15 +139,17 @@ pub(crate) fn write_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 
 /// Reads up to nine bytes of a varint, which hold 63 bits. Also returns whether more follow.
 #[inline]
-fn read_word(rest: &mut &[u8]) -> Option<(u64, bool)> {
+pub(crate) fn read_word(rest: &mut &[u8]) -> Option<(u64, bool)> {
     let mut word = 0;
     for at in 0..9 {
-        let byte = *rest.split_off_first()?;
+        let byte = *rest.get(at)?;
         word |= u64::from(byte & 0x7f) << (7 * at);
         if byte < 0x80 {
+            *rest = &rest[at + 1..];
             return Some((word, false));
         }
     }
+    *rest = &rest[9..];
     Some((word, true))
 }
 
@@ -157,7 +167,11 @@ fn read_magnitude(rest: &mut &[u8]) -> Option<i128> {
 }
 
 #[inline]
-fn read_count(rest: &mut &[u8]) -> Option<usize> {
+pub(crate) fn read_count(rest: &mut &[u8]) -> Option<usize> {
+    if let [count @ ..0x80, after @ ..] = *rest {
+        *rest = after;
+        return Some(usize::from(*count));
+    }
     read_word(rest)?.0.try_into().ok()
 }
 

@@ -147,6 +147,11 @@ impl<T: Custom> Element for T {
     fn read_column(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         direct::read_column(count, tag, from).map_or_else(|| column::read(count, tag, from), Ok)
     }
+
+    fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let item = if tag == ColumnTag::Mixed { direct::read_one(from) } else { None };
+        item.map_or_else(|| column::read_one(tag, from), Ok)
+    }
 }
 
 const READS_AS_ANOTHER: &str = "it reads as another value, as after `skip` or in an untagged enum";

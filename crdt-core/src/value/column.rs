@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{Element, Value};
-use crate::codec::{ColumnTag, DecodeError, Decoder, Encoder, Typing};
+use crate::codec::{ColumnTag, DecodeError, DecodeErrorKind, Decoder, Encoder, Typing};
 
 /// Whether an element lies within a [struct](crate::fields). That decides how the floats of a `Custom` type are
 /// spelled, and what becomes of a value that the type would encode in another way.
@@ -62,6 +62,11 @@ pub(crate) fn read<T: Element>(count: usize, tag: ColumnTag, from: &mut Decoder<
 
     from.spelled(is_canonical)?;
     Ok(items)
+}
+
+/// Reads a column of one, as any other column of the type.
+pub(crate) fn read_one<T: Element>(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<T, DecodeError> {
+    T::read_column(1, tag, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
 }
 
 /// Reads elements that are encoded as `N` bytes each, without a copy in between.

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use self::sinks::{Scale, Writer};
 use super::Custom;
-use crate::codec::token::Token;
+use crate::codec::token::{LIST, NULL, RECORD, Token};
 use crate::codec::{ColumnTag, DEPTH_MAX, Decoder, Encoder};
 use crate::value::column::Nesting;
 
@@ -91,12 +91,14 @@ fn tokens(mut bytes: &[u8]) -> impl Iterator<Item = Token<'_>> {
 }
 
 /// Returns whether the first `count` values in these bytes are all of one type that has a column of its own.
+#[inline]
 fn have_own_column(bytes: &[u8], count: usize) -> bool {
-    let mut tokens = tokens(bytes).take(count);
-    match tokens.next() {
-        None | Some(Token::Null | Token::List(_) | Token::Record(_)) => false,
-        Some(first) => tokens.all(|token| mem::discriminant(&token) == mem::discriminant(&first)),
-    }
+    !matches!(bytes, [] | [NULL | LIST | RECORD, ..]) && are_alike(bytes, count)
+}
+
+fn are_alike(bytes: &[u8], count: usize) -> bool {
+    let mut types = tokens(bytes).take(count).map(|token| mem::discriminant(&token));
+    types.next().is_some_and(|first| types.all(|other| other == first))
 }
 
 /// Writes the values of a mixed column that [have their own](have_own_column), as newtypes and plain enums do.
@@ -109,44 +111,68 @@ fn write_own_column(mixed: &[u8], to: &mut Encoder<'_>) {
     to.values(&Vec::from_iter(&values));
 }
 
-/// Reads a column of elements, each of which is encoded as the bytes that it was read from. If it declines, the decoder
-/// stays where it was.
-pub(super) fn read_column<T: Custom>(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Option<Vec<T>> {
-    let nesting = Nesting::of(from);
-    let levels = from.levels_left();
-    let mut items = Vec::with_capacity(count.min(RESERVED_MAX));
-    let mut writer = Writer::new(Vec::with_capacity(SCRATCH_BYTES));
+/// Reads elements, and takes each only if it is encoded as the bytes that it was read from. That also checks all limits.
+struct Reader {
+    nesting: Nesting,
+    levels: usize,
+    again: Writer,
+}
 
-    // Reads the element at the front of some bytes, and returns its length. The comparison also checks all limits.
-    let mut take = |bytes: &[u8]| {
-        let item: T = read::read(bytes, levels)?;
-        writer.out.clear();
-        write::write(&item, &mut writer, levels, nesting)?;
-        items.push(item);
-        bytes.starts_with(&writer.out).then_some(writer.out.len())
-    };
-
-    let mut ahead = from.fork();
-    if tag == ColumnTag::Mixed {
-        let bytes = from.fork().raw(from.remaining()).ok()?;
-        if have_own_column(bytes, count) {
-            return None;
-        }
-        let mut len = 0;
-        for _ in 0..count {
-            len += take(&bytes[len..])?;
-        }
-        ahead.raw(len).ok()?;
-    } else {
-        let mut bytes = Vec::new();
-        let read = ahead.values(count, tag, &mut |value| {
-            bytes.clear();
-            Token::of(&value)?.write(&mut bytes);
-            take(&bytes).map(drop)
-        });
-        read.ok()?;
+impl Reader {
+    #[inline]
+    fn new(from: &Decoder<'_>) -> Self {
+        let again = Writer::new(Vec::with_capacity(SCRATCH_BYTES));
+        Self { nesting: Nesting::of(from), levels: from.levels_left(), again }
     }
 
+    /// Takes an element from the front of `rest`.
+    fn take<T: Custom>(&mut self, rest: &mut &[u8]) -> Option<T> {
+        let item: T = read::read(rest, self.levels)?;
+        self.again.out.clear();
+        write::write(&item, &mut self.again, self.levels, self.nesting)?;
+        *rest = rest.strip_prefix(self.again.out.as_slice())?;
+        Some(item)
+    }
+}
+
+/// Reads a mixed column of `count` values with `read`, which takes them from the front of the bytes.
+#[inline]
+fn read_mixed<R>(count: usize, from: &mut Decoder<'_>, read: impl FnOnce(&mut &[u8]) -> Option<R>) -> Option<R> {
+    let mut rest = from.left();
+    if have_own_column(rest, count) {
+        return None;
+    }
+
+    let items = read(&mut rest)?;
+    from.raw(from.remaining() - rest.len()).ok()?;
+    Some(items)
+}
+
+/// Reads a mixed column of one element. If it declines, the decoder stays where it was.
+pub(super) fn read_one<T: Custom>(from: &mut Decoder<'_>) -> Option<T> {
+    let mut reader = Reader::new(from);
+    read_mixed(1, from, |rest| reader.take(rest))
+}
+
+/// Reads a column of elements. If it declines, the decoder stays where it was.
+pub(super) fn read_column<T: Custom>(count: usize, tag: ColumnTag, from: &mut Decoder<'_>) -> Option<Vec<T>> {
+    let mut reader = Reader::new(from);
+    let mut items = Vec::with_capacity(count.min(RESERVED_MAX));
+    let mut take = |rest: &mut &[u8]| reader.take(rest).map(|item| items.push(item));
+    if tag == ColumnTag::Mixed {
+        read_mixed(count, from, |rest| (0..count).try_for_each(|_| take(rest)))?;
+        return Some(items);
+    }
+
+    // The values have no tags of their own here, so each is given one.
+    let mut ahead = from.fork();
+    let mut bytes = Vec::new();
+    let read = ahead.values(count, tag, &mut |value| {
+        bytes.clear();
+        Token::of(&value)?.write(&mut bytes);
+        take(&mut bytes.as_slice())
+    });
+    read.ok()?;
     *from = ahead;
     Some(items)
 }

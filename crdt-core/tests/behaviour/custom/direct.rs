@@ -4,7 +4,7 @@ use std::any::type_name;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use crdt_core::codec::{DEPTH_MAX, Encoder, Ids, Kind, VALUE_BYTES_MAX};
+use crdt_core::codec::{DEPTH_MAX, Decoder, Encoder, Ids, Kind, VALUE_BYTES_MAX};
 use crdt_core::values::{Element, Fields, Float};
 use crdt_core::{Causal, Custom, Delta, Document, LwwRegister, OrSet, ReplicaId, Timestamp, Value, Writer};
 use crdt_test_cases::few_or_full;
@@ -193,7 +193,11 @@ fn assert_like_values<T: Element>(draw: fn(&mut Gen) -> T, check: fn(&T)) {
             values[0] = changed(&values[0], g);
         }
         let mut set = OrSet::<Value>::new();
-        let _ = set.edit(&mut writer(), |set| values.into_iter().for_each(|value| _ = set.insert(value)));
+        let (delta, ()) = set.edit(&mut writer(), |set| values.into_iter().for_each(|value| _ = set.insert(value)));
+
+        // A delta with one element has a path of its own.
+        let is_taken = assert_read_as_values::<T>(&set.encode());
+        assert_eq!(Delta::<OrSet<T>>::decode(&delta.encode()).is_ok(), is_taken, "{set:?}");
 
         let mut bytes = set.encode();
         if seed % 3 == 2 {
@@ -239,6 +243,25 @@ fn the_limits_are_those_of_values() {
     let (start, unit) = bytes.split_at(bytes.len() - b"\x06\x04Unit".len());
     assert!(assert_read_as_values::<Nasty>(&bytes));
     assert!(!assert_read_as_values::<Nasty>(&[start, b"\x09\x01\x04List\x08\x01", unit].concat()));
+}
+
+#[test]
+fn a_false_count_ends_although_the_items_swallow_their_errors() {
+    #[derive(Serialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Forgiving;
+
+    impl<'de> Deserialize<'de> for Forgiving {
+        fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+            Ok(<()>::deserialize(from).map_or(Self, |()| Self))
+        }
+    }
+
+    #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Many(Vec<Forgiving>);
+    impl Custom for Many {}
+
+    let mixed_column_with_a_long_list = [0, 8, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0];
+    assert!(Decoder::new(&mixed_column_with_a_long_list, &Ids::default()).column::<Many>(1).is_err());
 }
 
 #[test]

@@ -1,49 +1,66 @@
 //! Anything that serde can read, from the bytes of a value. A visitor gets what [`Read`] would give it.
 
+use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Deserializer, Visitor};
 use serde::forward_to_deserialize_any;
 
 use super::Declined;
-use crate::codec::token::{Token, read_bytes};
+use crate::codec::token::{
+    BYTES, FALSE, INT, LIST, NULL, RECORD, TEXT, TRUE, Token, read_bytes, read_count, read_word,
+};
 use crate::data::custom::OFFERED_ID;
 use crate::data::custom::read::{Read, visit_int};
 
 /// Reads the value at the front of some bytes. Declines if it nests more than `levels` deep.
 #[inline]
 pub(super) fn read<T: DeserializeOwned>(mut bytes: &[u8], levels: usize) -> Option<T> {
-    let token = Token::read(&mut bytes)?;
-    T::deserialize(Item { token, rest: &mut bytes, levels }).ok()
+    T::deserialize(Item { rest: &mut bytes, levels }).ok()
 }
 
-/// Reads one value, whose first token was taken already.
+/// Reads one value. Where serde names a type, it looks for that first.
 struct Item<'r, 'b> {
-    token: Token<'b>,
     rest: &'r mut &'b [u8],
     levels: usize,
 }
 
 impl<'r, 'b> Item<'r, 'b> {
+    /// Consumes the first byte of the value, if it is this one.
+    #[inline]
+    fn take(&mut self, tag: u8) -> bool {
+        let Some(rest) = self.rest.strip_prefix(&[tag]) else { return false };
+        *self.rest = rest;
+        true
+    }
+
+    #[inline]
+    fn token(&mut self) -> Result<Token<'b>, Declined> {
+        Token::read(self.rest).ok_or(Declined)
+    }
+
     #[inline]
     fn content(self, count: usize) -> Result<Content<'r, 'b>, Declined> {
-        Ok(Content { rest: self.rest, left: count, levels: self.levels.checked_sub(1).ok_or(Declined)? })
+        let levels = self.levels.checked_sub(1).ok_or(Declined)?;
+        Ok(Content { rest: self.rest, left: count, levels, is_struct: false })
     }
-}
 
-/// The methods that decline a token which the general path converts first.
-macro_rules! unconverted {
-    ($($converted:pat => $($method:ident)+;)+) => {$($(
-        #[inline]
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
-            if let $converted = self.token { Err(Declined) } else { self.deserialize_any(visitor) }
+    #[inline]
+    fn integer<'de, V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
+        let mut rest = *self.rest;
+        if rest.split_off_first() == Some(&INT)
+            && let Some((word, false)) = read_word(&mut rest)
+        {
+            *self.rest = rest;
+            return visitor.visit_i64(word.cast_signed());
         }
-    )+)+};
+        if let Token::Int(int) = self.token()? { visit_int(int, visitor) } else { Err(Declined) }
+    }
 }
 
 macro_rules! integers {
     ($($method:ident)+) => {$(
         #[inline]
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
-            if let Token::Int(int) = self.token { visit_int(int, visitor) } else { Err(Declined) }
+            self.integer(visitor)
         }
     )+};
 }
@@ -51,8 +68,8 @@ macro_rules! integers {
 /// The methods for numbers that have several forms, which the general path knows.
 macro_rules! by_value {
     ($($method:ident)+) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
-            Read(self.token.to_value().ok_or(Declined)?).$method(visitor).map_err(|_| Declined)
+        fn $method<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
+            Read(self.token()?.to_value().ok_or(Declined)?).$method(visitor).map_err(|_| Declined)
         }
     )+};
 }
@@ -60,9 +77,8 @@ macro_rules! by_value {
 impl<'de> Deserializer<'de> for Item<'_, '_> {
     type Error = Declined;
 
-    #[inline]
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
-        match self.token {
+    fn deserialize_any<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
+        match self.token()? {
             Token::Null => visitor.visit_unit(),
             Token::Bool(bool) => visitor.visit_bool(bool),
             Token::Int(int) => visit_int(int, visitor),
@@ -81,9 +97,49 @@ impl<'de> Deserializer<'de> for Item<'_, '_> {
 
     by_value!(deserialize_i128 deserialize_u128 deserialize_f32 deserialize_f64);
 
-    unconverted! {
-        Token::List(_) => deserialize_map;
-        Token::Bytes(_) => deserialize_seq;
+    #[inline]
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        match self.rest.split_off_first() {
+            Some(&tag @ (FALSE | TRUE)) => visitor.visit_bool(tag == TRUE),
+            _ => Err(Declined),
+        }
+    }
+
+    #[inline]
+    fn deserialize_str<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
+        if !self.take(TEXT) {
+            return Err(Declined);
+        }
+        Name { bytes: read_bytes(self.rest).ok_or(Declined)?, is_of_struct: false }.deserialize_any(visitor)
+    }
+
+    #[inline]
+    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        self.deserialize_str(visitor)
+    }
+
+    #[inline]
+    fn deserialize_struct<V: Visitor<'de>>(
+        mut self,
+        _: &'static str,
+        _: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Declined> {
+        if !self.take(RECORD) {
+            return Err(Declined);
+        }
+        let count = read_count(self.rest).ok_or(Declined)?;
+        Content { is_struct: true, ..self.content(count)? }.read_all(|fields| visitor.visit_map(fields))
+    }
+
+    /// The general path converts a list to a map.
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        if self.rest.starts_with(&[LIST]) { Err(Declined) } else { self.deserialize_any(visitor) }
+    }
+
+    /// The general path converts bytes to a list.
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        if self.rest.starts_with(&[BYTES]) { Err(Declined) } else { self.deserialize_any(visitor) }
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Declined> {
@@ -92,11 +148,64 @@ impl<'de> Deserializer<'de> for Item<'_, '_> {
 
     /// A list that was put around the content of `Some` stays on it. No such value is written back alike.
     #[inline]
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
-        if let Token::Null = self.token { visitor.visit_none() } else { visitor.visit_some(self) }
+    fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
+        if self.take(NULL) { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
     #[inline]
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Declined> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        mut self,
+        _: &'static str,
+        _: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Declined> {
+        match self.token()? {
+            Token::Text(name) => visitor.visit_enum(StrDeserializer::new(name)),
+            Token::Record(1) => visitor.visit_enum(self.content(1)?),
+            _ => Err(Declined),
+        }
+    }
+
+    forward_to_deserialize_any! {
+        char bytes byte_buf unit unit_struct tuple_struct identifier ignored_any
+    }
+}
+
+/// Reads the name of a field or of a variant.
+struct Name<'b> {
+    bytes: &'b [u8],
+    is_of_struct: bool,
+}
+
+impl<'b> Name<'b> {
+    #[inline]
+    fn text(&self) -> Result<&'b str, Declined> {
+        str::from_utf8(self.bytes).map_err(|_| Declined)
+    }
+}
+
+impl<'de> Deserializer<'de> for Name<'_> {
+    type Error = Declined;
+
+    #[inline]
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        visitor.visit_str(self.text()?)
+    }
+
+    /// A struct only compares the name with its own, so the check of UTF-8 is saved. That was a third of reading it.
+    #[inline]
+    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        if self.is_of_struct { visitor.visit_bytes(self.bytes) } else { self.deserialize_any(visitor) }
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        visitor.visit_some(self)
+    }
+
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Declined> {
         visitor.visit_newtype_struct(self)
     }
@@ -107,15 +216,12 @@ impl<'de> Deserializer<'de> for Item<'_, '_> {
         _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Declined> {
-        match self.token {
-            Token::Text(name) => visitor.visit_enum(de::value::StrDeserializer::new(name)),
-            Token::Record(1) => visitor.visit_enum(self.content(1)?),
-            _ => Err(Declined),
-        }
+        visitor.visit_enum(StrDeserializer::new(self.text()?))
     }
 
     forward_to_deserialize_any! {
-        bool char str string bytes byte_buf unit unit_struct tuple_struct struct identifier ignored_any
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf
+        unit unit_struct seq tuple tuple_struct map struct ignored_any
     }
 }
 
@@ -124,6 +230,7 @@ struct Content<'r, 'b> {
     rest: &'r mut &'b [u8],
     left: usize,
     levels: usize,
+    is_struct: bool,
 }
 
 impl<'b> Content<'_, 'b> {
@@ -134,17 +241,14 @@ impl<'b> Content<'_, 'b> {
     }
 
     #[inline]
-    fn item(&mut self) -> Result<Item<'_, 'b>, Declined> {
-        let token = Token::read(self.rest).ok_or(Declined)?;
-        Ok(Item { token, rest: self.rest, levels: self.levels })
+    fn item(&mut self) -> Item<'_, 'b> {
+        Item { rest: self.rest, levels: self.levels }
     }
 
     #[inline]
-    fn name(&mut self) -> Result<Item<'_, 'b>, Declined> {
-        match str::from_utf8(read_bytes(self.rest).ok_or(Declined)?) {
-            Ok(OFFERED_ID) | Err(_) => Err(Declined),
-            Ok(name) => Ok(Item { token: Token::Text(name), rest: self.rest, levels: self.levels }),
-        }
+    fn name(&mut self) -> Result<Name<'b>, Declined> {
+        let bytes = read_bytes(self.rest).ok_or(Declined)?;
+        if bytes == OFFERED_ID.as_bytes() { Err(Declined) } else { Ok(Name { bytes, is_of_struct: self.is_struct }) }
     }
 }
 
@@ -157,7 +261,11 @@ impl<'de> de::SeqAccess<'de> for Content<'_, '_> {
             return Ok(None);
         }
         self.left -= 1;
-        seed.deserialize(self.item()?).map(Some)
+
+        // An item that swallows its errors may consume nothing. A false count would then go on for ever.
+        let len = self.rest.len();
+        let item = seed.deserialize(self.item())?;
+        if self.rest.len() < len { Ok(Some(item)) } else { Err(Declined) }
     }
 }
 
@@ -175,7 +283,7 @@ impl<'de> de::MapAccess<'de> for Content<'_, '_> {
 
     #[inline]
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Declined> {
-        seed.deserialize(self.item()?)
+        seed.deserialize(self.item())
     }
 }
 
@@ -196,14 +304,14 @@ impl<'de> de::VariantAccess<'de> for Content<'_, '_> {
     }
 
     fn newtype_variant_seed<S: DeserializeSeed<'de>>(mut self, seed: S) -> Result<S::Value, Declined> {
-        seed.deserialize(self.item()?)
+        seed.deserialize(self.item())
     }
 
     fn tuple_variant<V: Visitor<'de>>(mut self, _: usize, visitor: V) -> Result<V::Value, Declined> {
-        self.item()?.deserialize_any(visitor)
+        self.item().deserialize_any(visitor)
     }
 
     fn struct_variant<V: Visitor<'de>>(mut self, _: &'static [&'static str], visitor: V) -> Result<V::Value, Declined> {
-        self.item()?.deserialize_any(visitor)
+        self.item().deserialize_any(visitor)
     }
 }

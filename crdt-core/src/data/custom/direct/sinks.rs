@@ -1,7 +1,6 @@
 //! What becomes of the tokens of a value: its bytes, or its weight.
 
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 
 use smallvec::SmallVec;
 
@@ -88,16 +87,12 @@ struct Field {
     end: usize,
 }
 
-impl Field {
-    #[inline]
-    fn compare(&self, other: &Self, out: &[u8]) -> Ordering {
-        if self.prefix == other.prefix { self.compare_names(other, out) } else { self.prefix.cmp(&other.prefix) }
-    }
-
-    #[inline(never)]
-    fn compare_names(&self, other: &Self, out: &[u8]) -> Ordering {
-        read_bytes(&mut &out[self.start..]).cmp(&read_bytes(&mut &out[other.start..]))
-    }
+/// Sorts fields of which some have the same prefix.
+#[inline(never)]
+fn sort_by_whole_names(fields: &mut [Field], out: &[u8]) -> Result<(), Declined> {
+    let name = |field: &Field| read_bytes(&mut &out[field.start..]);
+    fields.sort_unstable_by_key(name);
+    if fields.is_sorted_by(|left, right| name(left) < name(right)) { Ok(()) } else { Err(Declined) }
 }
 
 impl Writer {
@@ -110,8 +105,8 @@ impl Writer {
     fn sort_fields(&mut self, mark: Mark) -> Result<(), Declined> {
         let out = &mut self.out;
         let fields = &mut self.fields[mark.names..];
-        let ascend = |fields: &[Field], out: &[u8]| fields.is_sorted_by(|left, right| left.compare(right, out).is_lt());
-        if ascend(fields, out) {
+        let prefixes_ascend = |fields: &[Field]| fields.windows(2).all(|pair| pair[0].prefix < pair[1].prefix);
+        if prefixes_ascend(fields) {
             return Ok(());
         }
 
@@ -122,9 +117,9 @@ impl Writer {
             end = field.start;
         }
 
-        fields.sort_unstable_by(|left, right| left.compare(right, out));
-        if !ascend(fields, out) {
-            return Err(Declined);
+        fields.sort_unstable_by_key(|field| field.prefix);
+        if !prefixes_ascend(fields) {
+            sort_by_whole_names(fields, out)?;
         }
 
         for field in fields {
