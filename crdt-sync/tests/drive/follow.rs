@@ -1,6 +1,7 @@
 //! Followers of one key or path.
 
 use std::assert_matches;
+use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::pin::pin;
 use std::sync::Arc;
@@ -27,6 +28,9 @@ fields! {
         rows: WholeList<Counter>,
     }
 }
+
+fields! { struct Room { users: OrSet<u16> } }
+fields! { struct Chat { rooms: OrMap<String, Room> } }
 
 const FIELDS: [&str; 3] = ["hits", "tags", "peaks"];
 
@@ -187,4 +191,65 @@ fn a_document_is_followed_through_edits_and_undo() {
     let _events = doc.subscribe();
     doc.undo().wait().unwrap();
     assert_eq!(tag.wait(NOW).unwrap(), Some(false));
+}
+
+#[test]
+fn a_follower_of_keys_gets_exactly_those_that_were_written() {
+    let nodes = [open(), open()];
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let _links = (blocking::listen(&nodes[0], listener).unwrap(), blocking::connect(&nodes[1], address).unwrap());
+    let mut state = 1_u64;
+    let mut draw = |below: u64| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        ((state >> 33) % below) as u8
+    };
+
+    for field in FIELDS {
+        nodes[0].edit(|shared| (0..200).for_each(|key| write(shared, field, key, Some(1)))).wait().unwrap();
+        let mut follower = nodes[0].follow_keys([field], |shared, key| read(shared, field, *key)).unwrap();
+        assert_eq!(follower.wait(NOW).unwrap(), Some(Vec::from_iter((0..200).map(|key| (key, Some(1))))));
+
+        for step in 2..12 {
+            let mut written = BTreeSet::new();
+            for _ in 0..=draw(3) {
+                soon(|| nodes[0].received() == nodes[1].received());
+                let writer = &nodes[usize::from(draw(2))];
+                let key = draw(8);
+                let is_removal = draw(2) == 0 && writer.read(|shared| read(shared, field, key)).is_some();
+                writer.edit(|shared| write(shared, field, key, (!is_removal).then_some(step))).wait().unwrap();
+                written.insert(key);
+
+                // A value that is not taken keeps its keys for the next one.
+                assert_eq!(follower.until(NOW, |_| false).wait().unwrap(), None);
+            }
+
+            soon(|| nodes[0].received() == nodes[1].received());
+            let expected = written.into_iter().map(|key| (key, nodes[0].read(|shared| read(shared, field, key))));
+            assert_eq!(follower.wait(PATIENCE).unwrap(), Some(expected.collect()), "{field}, step {step}");
+            assert_eq!(follower.wait(NOW).unwrap(), None);
+        }
+    }
+
+    for path in [vec![], vec!["rows".into()], vec!["hits".into(), 1.into()], vec![Value::from("tags"), 1.into()]] {
+        assert_eq!(nodes[0].follow_keys(path, |_, _: &u8| ()).unwrap_err().kind(), ErrorKind::InvalidData);
+    }
+}
+
+#[test]
+fn a_follower_of_keys_hears_of_those_that_the_removal_of_their_collection_hides() {
+    let [node, other] = [(); 2].map(|()| Node::<Chat>::open(MemoryStorage::new(), config()).unwrap());
+    let has = |chat: &Chat, user: &u16| chat.rooms().get("hall").is_some_and(|room| room.users().contains(user));
+    let mut hall = node.follow_keys(["rooms", "hall", "users"], has).unwrap();
+    assert_eq!(hall.wait(NOW).unwrap(), Some(vec![]));
+
+    node.edit(|chat| (0..300).for_each(|user| _ = chat.rooms().entry("hall").users().insert(user))).wait().unwrap();
+    assert_eq!(hall.wait(NOW).unwrap().unwrap().len(), 300);
+    other.merge(node.export_all().unwrap().wait().unwrap()).wait().unwrap();
+    other.edit(|chat| chat.rooms().remove("hall")).wait().unwrap();
+
+    node.edit(|chat| chat.rooms().entry("hall").users().insert(300)).wait().unwrap();
+    assert_eq!(hall.wait(NOW).unwrap(), Some(vec![(300, true)]));
+    node.merge(other.export_all().unwrap().wait().unwrap()).wait().unwrap();
+    assert_eq!(hall.wait(NOW).unwrap(), Some(Vec::from_iter((0..=300).map(|user| (user, false)))));
 }

@@ -2,7 +2,7 @@
 //!
 //! A follower watches one path of the data, and is woken when an edit or a merge writes at, above or below it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, Weak};
 
@@ -17,7 +17,17 @@ use crate::primitives::NodeError;
 /// Counts the writes at the path of one follower, and the end of its node.
 pub(crate) struct Signal {
     pub(crate) writes: Watch<u64>,
+    /// Only a follower of keys has this.
+    pub(crate) keys: Option<Watch<WrittenKeys>>,
     _alive: Arc<()>,
+}
+
+/// The keys of a followed map or set that were written since its follower last looked.
+#[derive(Default)]
+pub(crate) struct WrittenKeys {
+    pub(crate) some: BTreeSet<Value>,
+    /// The lengths of the written paths that end at or above the collection. Such a write may show or hide all of it.
+    pub(crate) above: BTreeSet<usize>,
 }
 
 #[derive(Default)]
@@ -41,16 +51,25 @@ impl Followers {
         touched.dedup();
         for path in touched {
             let path = Vec::from_iter(path.into_iter().map(Step::into_value));
-            let at_or_above = (0..=path.len()).filter_map(|len| self.by_path.get(&path[..len]));
+            for len in 0..=path.len() {
+                for signal in self.by_path.get(&path[..len]).into_iter().flatten() {
+                    wake(signal, &path, path.get(len));
+                }
+            }
+
             let later = self.by_path.range::<[Value], _>((Excluded(&path[..]), Unbounded));
             let below = later.take_while(|(followed, _)| followed.starts_with(&path)).map(|(_, signals)| signals);
-            at_or_above.chain(below).flatten().for_each(wake);
+            for signal in below.flatten() {
+                wake(signal, &path, None);
+            }
         }
     }
 
     /// Wakes every follower, so that it notices that the node has ended.
     pub(super) fn wake_all(&self) {
-        self.by_path.values().flatten().for_each(wake);
+        for signal in self.by_path.values().flatten() {
+            wake(signal, &[], None);
+        }
     }
 
     /// Removes the signals of dropped followers. It passes over the index only when most of it is dropped, so a
@@ -67,21 +86,28 @@ impl Followers {
     }
 }
 
-/// Counts a write in a follower's signal, which wakes it, unless the follower was dropped.
-fn wake(signal: &Weak<Signal>) {
-    if let Some(signal) = signal.upgrade() {
-        signal.writes.update(|count| *count += 1);
+/// Counts a write in a follower's signal, which wakes it, unless the follower was dropped. `key` is the step from
+/// the followed path towards the `written` one, if that lies below it.
+fn wake(signal: &Weak<Signal>, written: &[Value], key: Option<&Value>) {
+    let Some(signal) = signal.upgrade() else { return };
+    if let Some(keys) = &signal.keys {
+        keys.update_quietly(|keys| match key {
+            Some(key) => keys.some.insert(key.clone()),
+            None => keys.above.insert(written.len()),
+        });
     }
+    signal.writes.update(|count| *count += 1);
 }
 
 impl Driver {
     /// Adds a follower of `path`, and returns the signal that counts the writes there. The follower lasts as long as
-    /// that signal. Fails if the node has ended.
-    pub(crate) fn add_follower(&self, path: Vec<Value>) -> Result<Arc<Signal>, NodeError> {
+    /// that signal, which also collects `keys` if there are any. Fails if the node has ended.
+    pub(crate) fn add_follower(&self, path: Vec<Value>, keys: Option<WrittenKeys>) -> Result<Arc<Signal>, NodeError> {
         self.input(|machine, _| {
             self.check_open()?;
             let followers = &mut machine.followers;
-            let signal = Arc::new(Signal { writes: Watch::default(), _alive: Arc::clone(&followers.alive) });
+            let keys = keys.map(Watch::new);
+            let signal = Arc::new(Signal { writes: Watch::default(), keys, _alive: Arc::clone(&followers.alive) });
             followers.by_path.entry(path).or_default().push(Arc::downgrade(&signal));
             followers.indexed += 1;
             Ok(signal)

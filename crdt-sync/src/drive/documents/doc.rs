@@ -41,7 +41,8 @@ impl<S: Data + for<'a> DotStore<Cursor<'a>: AsMut<Edit<'a, S>>>> Schema for S {}
 ///
 /// Clones share the document. Dropping the last one closes it, and blocks until its edits are on disk.
 ///
-/// A closure that you pass to one of its methods must not call the same document: that panics.
+/// A closure that you pass to one of its methods must not call the same document: that panics. It may call `id`, `stamp`
+/// and `now` of its [node](Self::node).
 pub struct Doc<S: Schema>(pub(super) Arc<Inner<S>>);
 
 pub(super) struct Inner<S: Schema> {
@@ -221,6 +222,18 @@ impl<S: Schema> Doc<S> {
         read: impl FnMut(&S) -> R + Send + 'a,
     ) -> Result<Follower<'a, R>, Error> {
         self.node().follow(path, read)
+    }
+
+    /// Watches which keys of a map, or elements of a set, change; see [`Node::follow_keys`].
+    ///
+    /// # Errors
+    /// [`InvalidData`](ErrorKind::InvalidData) if the type has no map or set at that place.
+    pub fn follow_keys<'a, K: Element + Send, R>(
+        &self,
+        path: impl IntoIterator<Item: Into<crdt_core::Value>>,
+        read: impl FnMut(&S, &K) -> R + Send + 'a,
+    ) -> Result<Follower<'a, Vec<(K, R)>>, Error> {
+        self.node().follow_keys(path, read)
     }
 
     /// Returns the edits that concurrent ones have hidden, and tells subscribers of later ones. Call it before you edit.

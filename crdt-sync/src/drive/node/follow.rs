@@ -2,9 +2,11 @@
 //!
 //! Each follower has a `Signal`, whose count the node raises for each write that concerns the path.
 
-use std::fmt;
+mod keys;
+
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, mem};
 
 use crdt_core::Value;
 use crdt_core::plain::Shape;
@@ -21,7 +23,8 @@ use crate::primitives::{ErrorKind, NodeError};
 
 impl<S: Data> Node<S> {
     /// Follows one key or path. The [`Follower`] gives the result of `read`: first for the present data, and then after
-    /// each write at, below or above the path, made here or elsewhere. Other writes neither wake it nor run `read`.
+    /// each write at, below or above the path, made here or elsewhere. Other writes neither wake it nor run `read`. To learn
+    /// which keys of a map or set have changed, use [`follow_keys`](Self::follow_keys).
     ///
     /// ```
     /// use std::time::Duration;
@@ -62,31 +65,37 @@ impl<S: Data> Node<S> {
         mut read: impl FnMut(&S) -> R + Send + 'a,
     ) -> Result<Follower<'a, R>, Error> {
         let core = self.core.driver();
-        let signal = register(&core, &S::plain_shape(), &Vec::from_iter(path.into_iter().map(Into::into)))?;
-        Ok(Follower { core, signal, given: None, read: Box::new(move |replica| read(replica.data::<S>())) })
+        let path = resolve(&S::plain_shape(), &Vec::from_iter(path.into_iter().map(Into::into)))?;
+        let signal = core.add_follower(path, None)?;
+        let read = Box::new(move |replica: &AnyReplica, _| read(replica.data::<S>()));
+        Ok(Follower { core, signal, given: None, has_given_last: false, read })
     }
 }
 
-/// Checks a path against the shape of the data, and adds a follower for it. Returns the signal that counts the writes
-/// at that path.
-fn register(core: &Driver, shape: &Shape, path: &[Value]) -> Result<Arc<Signal>, Error> {
+/// Checks a path against the shape of the data, and returns it as the paths of writes spell it.
+fn resolve(shape: &Shape, path: &[Value]) -> Result<Vec<Value>, Error> {
     let unknown = || Error::new(ErrorKind::InvalidData, format!("the type of the data has no place {path:?}"));
-    Ok(core.add_follower(shape.resolve(path).ok_or_else(unknown)?)?)
+    shape.resolve(path).ok_or_else(unknown)
 }
 
-/// A subscription to one key or path; see [`Node::follow`]. It does not keep the node running.
+/// A subscription to one key or path; see [`Node::follow`] and [`Node::follow_keys`]. It does not keep the node running.
 ///
 /// It gives the latest value, and keeps no queue: several writes between two calls give one value. A write that changes
 /// nothing for a reader may give the same value again. A crash of this node can't take back a value that was given.
 ///
-/// The closure runs in the caller's thread or task, and must not call the node.
+/// The closure runs in the caller's thread or task, and may call the node only as that of an [edit](Node::edit) may.
 pub struct Follower<'a, R> {
     core: Arc<Driver>,
     signal: Arc<Signal>,
     /// The signal's count at the last value that was given.
     given: Option<u64>,
-    read: Box<dyn FnMut(&AnyReplica) -> R + Send + 'a>,
+    /// Whether the caller got the result of the last read. A read is lost if its future is dropped, or it is not wanted.
+    has_given_last: bool,
+    read: Box<Read<'a, R>>,
 }
+
+/// Reads a follower's value. It is told whether its previous result was given.
+type Read<'a, R> = dyn FnMut(&AnyReplica, bool) -> R + Send + 'a;
 
 impl<R: Send> Follower<'_, R> {
     /// Waits for the next value. The first call gives the present one. If the future is dropped, as in `select!`, no value is lost.
@@ -97,10 +106,13 @@ impl<R: Send> Follower<'_, R> {
         let writes = &self.signal.writes;
         let given = self.given;
         writes.when(|count| (Some(*count) != given).then_some(())).await;
-        let (value, count, ticket) =
-            self.core.ask(|replica, _, _| ((self.read)(replica), writes.read(|count| *count), replica.shown_with()))?;
+        let (value, count, ticket) = self.core.ask(|replica, _, _| {
+            let value = (self.read)(replica, mem::take(&mut self.has_given_last));
+            (value, writes.read(|count| *count), replica.shown_with())
+        })?;
         self.core.reach(ticket).await?;
         self.given = Some(count);
+        self.has_given_last = true;
         Ok(value)
     }
 
@@ -137,12 +149,16 @@ impl<R: Send> Follower<'_, R> {
             let writes = &self.signal.writes;
             let look = |replica: &AnyReplica| {
                 let count = writes.read(|count| *count);
-                let value = (last.replace(count) != Some(count)).then(|| (self.read)(replica))?;
+                if last.replace(count) == Some(count) {
+                    return None;
+                }
+                let value = (self.read)(replica, mem::take(&mut self.has_given_last));
                 is_wanted(&value).then(|| (value, replica.shown_with()))
             };
             let Some((value, ticket)) = look_until(&self.core, writes, by, look).await? else { return Ok(None) };
             self.core.reach(ticket).await.map_err(ReadError::Node)?;
             self.given = last;
+            self.has_given_last = true;
             Ok(Some(value))
         })
     }
