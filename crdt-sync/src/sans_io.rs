@@ -11,7 +11,7 @@
 //! ```
 //! use crdt_sync::crdt_core::{OrSet, ReplicaId};
 //! use crdt_sync::sans_io::{LinkKind, Now, PeerId, Replica, Steady, Wall};
-//! use crdt_sync::{Config, ScopeId, store::Loaded};
+//! use crdt_sync::{Config, Event, ScopeId, store::Loaded};
 //!
 //! let scope = ScopeId::from_bytes(*b"a shopping list!");
 //! let at = |ms| Now { steady: Steady(ms), wall: Wall(1_790_000_000_000 + ms) };
@@ -38,6 +38,11 @@
 //!             frames += 1;
 //!             if frames * 37 % 101 % 3 != 0 {
 //!                 let _ = replicas[1 - here].handle_message(PeerId(0), &transmit.frame, at(ms));
+//!             }
+//!         }
+//!         while let Some(event) = replicas[here].poll_event() {      // events pile up until they are polled
+//!             if let Event::IdentityLost { .. } = event {
+//!                 replicas[here].adopt_id(ReplicaId::from_u128(ms.into()), at(ms)); // in production: a random id
 //!             }
 //!         }
 //!     }
