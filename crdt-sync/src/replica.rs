@@ -36,6 +36,8 @@ pub use flow::drive::peers::ReplicaStatus;
 pub(crate) use flow::sleep::Sleeping;
 pub use flow::tentative::Tentative;
 pub use health::{Health, VotersHealth};
+#[cfg(feature = "drive")]
+pub(crate) use journal::stamps::SharedStamp;
 pub use links::Transmit;
 #[cfg(feature = "relay")]
 pub(crate) use links::peer::Owners;

@@ -62,6 +62,7 @@ use self::watch::Watch;
 use self::workers::Workers;
 pub(crate) use crate::platform::{load, random, watch};
 use crate::primitives::{Durability, Event, Limits, NodeError, Now, PeerId, Steady, Ticket};
+use crate::replica::SharedStamp;
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -75,6 +76,9 @@ pub(crate) struct Driver {
     /// It is set under the lock, and can be read without.
     closed: AtomicBool,
     started: Instant,
+    /// The replica's id and clock, for closures that run under the lock and so cannot reach the replica.
+    id: Watch<ReplicaId>,
+    stamp: SharedStamp,
     pub(crate) limits: Limits,
     pub(crate) disk: Disk,
     pub(crate) durable: Arc<Watch<Durable>>,
@@ -136,7 +140,12 @@ struct Machine {
 
 impl Driver {
     /// Wraps an opened replica and its store in a driver that runs on `workers`. Its steady time counts from `started`.
-    pub(crate) fn new(replica: AnyReplica, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
+    pub(crate) fn new(
+        mut replica: AnyReplica,
+        started: Instant,
+        storage: Box<dyn Store>,
+        workers: &Workers,
+    ) -> Arc<Self> {
         // Without a disk, the replica never reports a ticket as durable. So begin with the greatest one, and nobody
         // waits.
         let has_disk = replica.config().durability != Durability::Memory;
@@ -146,6 +155,8 @@ impl Driver {
         let turns = Turns::new(workers.load.clone(), replica.config().scope);
         Arc::new_cyclic(|this: &Weak<Self>| Self {
             started,
+            id: Watch::new(replica.id()),
+            stamp: replica.share_stamp(),
             limits: replica.config().limits.clone(),
             machine: Mutex::new(Machine {
                 idle: None,
@@ -257,6 +268,8 @@ impl Driver {
             let Some(event) = machine.replica.poll_event() else { break };
             self.handle_event(machine, event);
         }
+
+        self.id.update_quietly(|id| *id = machine.replica.id());
 
         // Wake the writers of the links and the followers, and collect each part's deadline for the one timer.
         let gossip_due = self.end_turn(machine);

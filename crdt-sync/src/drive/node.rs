@@ -44,7 +44,7 @@ use crdt_core::{Causal, ReplicaId, Timestamp};
 use self::acking::Home;
 use self::any::{AnyNode, Threads};
 use self::shared::Shared;
-use crate::drive::core::any::{AnyEditor, AnyReplica};
+use crate::drive::core::any::AnyEditor;
 use crate::drive::core::disk::Plain;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
@@ -151,7 +151,8 @@ impl<S: Data> Node<S> {
     /// ```
     ///
     /// # Panics
-    /// If the closure panics or calls this node. The data does not change, and the node remains usable.
+    /// If the closure panics, or calls a method of this node other than [`id`](Self::id), [`stamp`](Self::stamp) and
+    /// [`now`](Self::now). The data does not change, and the node remains usable.
     pub fn edit<R>(&self, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Pending<R> {
         let Ok(pending) = self.try_edit(|cursor| Ok::<_, !>(f(cursor)));
         pending
@@ -190,7 +191,7 @@ impl<S: Data> Node<S> {
     /// [`skew_ms_max`](crate::Limits::skew_ms_max), and edits that arrived as part of a whole or partial state, in a
     /// repair or a parcel. This matters for concurrent writes only: a write always wins over a write that it has seen.
     ///
-    /// Call this before the edit, because the closure of an edit must not call its node.
+    /// You can call this in the closure of an edit, a commit or a read.
     ///
     /// ```
     /// use crdt_core::LwwRegister;
@@ -198,9 +199,7 @@ impl<S: Data> Node<S> {
     /// use crdt_sync::{Config, MemoryStorage, ScopeId};
     ///
     /// let node = Node::<LwwRegister<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("title")))?;
-    /// let stamp = node.stamp();
-    /// node.edit(|title| title.write(stamp, "Notes")).wait()?;
-    /// assert!(node.stamp() > stamp);
+    /// node.edit(|title| title.write(node.stamp(), "Notes")).wait()?;
     /// # Ok::<(), crdt_sync::drive::NodeError>(())
     /// ```
     #[must_use]
@@ -211,7 +210,7 @@ impl<S: Data> Node<S> {
     /// Reads the data. The closure also sees edits that were made here and are not on disk yet.
     ///
     /// # Panics
-    /// If the closure panics or calls this node.
+    /// As [`edit`](Self::edit).
     pub fn read<R>(&self, f: impl FnOnce(&S) -> R) -> R {
         self.core.read(|replica| f(replica.data::<S>()))
     }
@@ -226,9 +225,11 @@ impl<S: Data> Node<S> {
 
     /// The replica id under which this node writes. It changes if the identity is lost. It is also a temporary one for
     /// a while after the computer was restarted; see [`take_former_id`](Self::take_former_id).
+    ///
+    /// You can call this in the closure of an edit, a commit or a read.
     #[must_use]
     pub fn id(&self) -> ReplicaId {
-        self.core.read(AnyReplica::id)
+        self.core.id()
     }
 
     /// Confirms that no older copy of the store was restored, so that the node can use its former id at once.

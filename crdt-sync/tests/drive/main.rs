@@ -26,6 +26,7 @@ mod backup;
 mod channels;
 #[cfg(all(feature = "relay", unix))]
 mod closed;
+mod closures;
 mod commits;
 #[cfg(all(feature = "documents", feature = "relay"))]
 mod documents;
@@ -192,7 +193,7 @@ fn an_edit_that_fails_or_panics_changes_nothing_and_the_node_goes_on() {
 fn a_closure_that_calls_its_own_node_panics_at_once_and_changes_nothing() {
     let node = node();
     type Call = fn(&Node<Names>);
-    let calls: [(&str, Call); 9] = [
+    let calls: [(&str, Call); 7] = [
         ("edit", |node| {
             drop(node.edit(|set| set.insert("inside")));
         }),
@@ -201,12 +202,6 @@ fn a_closure_that_calls_its_own_node_panics_at_once_and_changes_nothing() {
         }),
         ("read", |node| {
             let _ = node.read(|set| set.len());
-        }),
-        ("stamp", |node| {
-            let _ = node.stamp();
-        }),
-        ("id", |node| {
-            let _ = node.id();
         }),
         ("spread", |node| {
             drop(node.spread(1, Duration::from_mins(1)));
@@ -238,13 +233,6 @@ fn a_closure_that_calls_its_own_node_panics_at_once_and_changes_nothing() {
         node.edit(|_| call(&other)).wait().unwrap();
     }
     assert!(node.edit(|set| set.insert("after")).wait().unwrap());
-}
-
-#[test]
-fn stamps_of_a_node_ascend() {
-    let node = node();
-    let stamps = [(); 100].map(|()| node.stamp());
-    assert!(stamps.is_sorted_by(|before, after| before < after));
 }
 
 #[test]

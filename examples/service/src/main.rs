@@ -70,8 +70,7 @@ fn flag_of(shared: &Shared, name: &str) -> String {
 }
 
 async fn set_flag(State(node): App, Path(name): Path<String>, value: String) -> Reply {
-    let stamp = node.stamp();
-    let edit = node.edit(|shared| shared.flags().entry(name).write(stamp, value));
+    let edit = node.edit(|shared| shared.flags().entry(name).write(node.stamp(), value));
     edit.acked(Ack::Majority, TIMEOUT).await.map(|_| String::new()).map_err(unavailable)
 }
 

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use crdt_core::Timestamp;
+use crdt_core::{ReplicaId, Timestamp};
 
 use super::Driver;
 use super::any::AnyReplica;
@@ -91,7 +91,15 @@ impl Driver {
 
     /// Issues a timestamp of the replica's hybrid clock, above all that this node has issued or followed.
     pub(crate) fn stamp(&self) -> Timestamp {
+        if self.is_locked_here() {
+            return self.stamp.tick(self.now());
+        }
         self.input(|machine, now| machine.replica.stamp(now))
+    }
+
+    /// Returns the id under which the replica writes.
+    pub(crate) fn id(&self) -> ReplicaId {
+        if self.is_locked_here() { self.id.read(|id| *id) } else { self.read(AnyReplica::id) }
     }
 
     /// Runs `f` on the replica as an input, without checking that the node is open.

@@ -45,6 +45,12 @@ impl Driver {
         self.holder.load(Ordering::Relaxed) != 0
     }
 
+    /// Returns whether this thread holds the lock. Only it writes its own number, so it always sees whether it did.
+    #[inline]
+    pub(super) fn is_locked_here(&self) -> bool {
+        self.holder.load(Ordering::Relaxed) == this_thread()
+    }
+
     /// Takes the lock. If the replica sleeps, it blocks until that has loaded its data.
     #[inline]
     pub(super) fn lock(&self) -> Locked<'_> {
@@ -57,16 +63,14 @@ impl Driver {
     /// If this thread holds it: a closure that the node runs calls the node again. It would wait for itself for ever, and
     /// all links with it.
     pub(super) fn lock_without_waking(&self) -> Locked<'_> {
-        // Only this thread writes its own number, so it always sees whether it did.
-        let here = this_thread();
         assert!(
-            self.holder.load(Ordering::Relaxed) != here,
+            !self.is_locked_here(),
             "a closure that a node runs (of `edit`, `try_edit` or `read`) has called the same node: call it before or after"
         );
         // In a relay, a long wait first hands this thread's other async tasks to another thread.
         let machine = aside::lock(&self.machine).unwrap_or_else(PoisonError::into_inner);
         debug_assert_eq!(self.holder.load(Ordering::Relaxed), 0, "a holder signs off before it unlocks");
-        self.holder.store(here, Ordering::Relaxed);
+        self.holder.store(this_thread(), Ordering::Relaxed);
         Locked { machine, holder: &self.holder }
     }
 }

@@ -22,13 +22,18 @@ use crdt_core::clocks::DotSet;
 use crate::model::Model;
 use crate::primitives::{Call, Now, Steady, Ticket};
 use crate::repair::parcel::Asked;
-use crate::replica::Replica;
+use crate::replica::{Replica, SharedStamp};
 use crate::wire::ParcelError;
 
 impl<S: Model> Replica<S> {
     #[cfg(feature = "websocket")]
     pub(crate) fn homes_expected(&self) -> usize {
         self.voting.homes()
+    }
+
+    /// Returns a handle that issues timestamps of this replica's clock while the replica is borrowed.
+    pub(crate) fn share_stamp(&mut self) -> SharedStamp {
+        self.journal.share_stamp()
     }
 
     pub(crate) fn is_fenced(&self) -> bool {

@@ -190,6 +190,7 @@ impl<S: Model> Journal<S> {
     /// Raises the stored bound on timestamps if the clock has reached it, or lowers it on a clean close. Returns
     /// whether the batch needs a [`Meta`].
     pub(crate) fn prepare_meta(&mut self, now: Now) -> bool {
+        self.align_clock();
         let issued = self.clock.last();
         if issued > Timestamp::new(self.disk.time_hi, 0) {
             // The next run starts its clock at this bound. The margin is added to the wall clock, and not to a clock
@@ -206,6 +207,7 @@ impl<S: Model> Journal<S> {
     /// Lowers the stored bound to the last issued timestamp, so that the next run does not start with its clock ahead.
     /// There is no need if the wall clock has passed the bound. The next timestamp raises it again.
     pub(crate) fn release_timestamps(&mut self, now: Now) {
+        self.align_clock();
         let issued = self.clock.last();
 
         // A timestamp is a millisecond with a counter, and the bound has the counter 0. So round up.
