@@ -6,6 +6,7 @@
 //! * [`blocking`]: TCP with threads of the standard library, without an async runtime;
 #![cfg_attr(feature = "tcp", doc = "* [`tcp`]: TCP on tokio, with TLS if the feature `tls` is on;")]
 #![cfg_attr(feature = "websocket", doc = "* [`websocket`]: WebSockets, for browsers;")]
+#![cfg_attr(feature = "tcp", doc = "* [`Node::link`] and [`Node::link_messages`]: any stream of your own;")]
 //! * [`hint`]: any channel that broadcasts, as a shortcut beside links;
 #![cfg_attr(feature = "engine", doc = "* [`engine`]: the log of a message system, such as NATS JetStream;")]
 #![cfg_attr(

@@ -33,8 +33,9 @@ const MISUSE: &str = "xtask/new_user/misuse";
 const PAGES_WITH_MANIFESTS: [&str; 3] =
     ["docs/guides/rust/documents.md", "docs/tutorials/gossip.md", "crdt-sync/README.md"];
 
-/// The blocks of these pages are parts of larger programs, which [`own_type`] and the tests of `examples/service` check.
-const CHECKED_ELSEWHERE: [&str; 2] = [own_type::PAGE, "docs/guides/rust/service.md"];
+/// The blocks of these pages are parts of larger programs, which [`own_type`], the tests of `examples/service` and
+/// crdt-sync's tests of transports check.
+const CHECKED_ELSEWHERE: [&str; 3] = [own_type::PAGE, "docs/guides/rust/service.md", "docs/guides/rust/transport.md"];
 
 const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }
 serde = { version = "1", features = ["derive"] }

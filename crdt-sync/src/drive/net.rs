@@ -9,6 +9,8 @@ pub(crate) mod crypto;
 pub mod hint;
 #[cfg(any(feature = "relay", feature = "sequencer-etcd"))]
 pub(crate) mod http;
+#[cfg(feature = "tcp")]
+pub(crate) mod link;
 #[cfg(feature = "sequencer-postgres")]
 pub(crate) mod postgres;
 mod stream;

@@ -38,8 +38,9 @@ use self::recheck::Changes;
 use self::throttle::{Backlog, ClientThrottle};
 use self::woken::when_woken;
 use crate::drive::net::buffers::Buffered;
-use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
-use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
+use crate::drive::net::link::{FRAME_BYTES, Prepare, run};
+use crate::drive::net::websocket::{self, Alive, Ear, Link, PACE, mux};
+use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::primitives::{Limits, ScopeId};
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::auth::clients::{Clients, ConnectionPermit, Share};
@@ -442,7 +443,7 @@ impl Connections {
         let trusts_writers = connection.trusts_writers;
         let quota = self.settings.borrow().quota;
         let may_rest = connection.may_rest;
-        let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
+        let prepare: Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
             replica.set_quota(quota);
             if may_rest {
@@ -486,7 +487,7 @@ impl Connections {
         });
 
         let reason = tokio::select! {
-            ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
+            ended = run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
                 debug!(?ended, "link ended");
                 // A client whose document was closed under it is told why. For another relay, that may be a normal end:
                 // one that has come only to vote does not keep the document open.

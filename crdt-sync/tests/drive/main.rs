@@ -79,6 +79,8 @@ mod scale;
 mod seats;
 #[cfg(feature = "tcp")]
 mod slow_lines;
+#[cfg(all(feature = "websocket", unix))]
+mod transport;
 #[cfg(feature = "documents")]
 mod unreadable;
 #[cfg(feature = "relay")]

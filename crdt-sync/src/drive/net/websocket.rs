@@ -43,7 +43,8 @@ use self::origin::Pages;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
 use super::buffers::Buffers;
-use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
+use super::link::{FRAME_BYTES, Prepare, run};
+use super::tcp::{Service, accept, pause, sockets_max};
 use crate::drive::core::refusal::{DELETED, Goodbye, Refusal, kind_of_link};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
@@ -63,10 +64,6 @@ pub(crate) const INVALID_HANDSHAKE: &str = "this is no valid handshake for a Web
 
 /// The body of the answer to a page that is not admitted.
 const FOREIGN_PAGE: &str = "pages of this origin may not connect: name it in `websocket::listen_for`";
-
-/// A page hears of a frame only when all of it is there, and gives up a link that is silent for long. So frames are
-/// short enough that the slowest line, with 1 KiB a second, brings one within that time.
-pub(crate) const FRAME_BYTES: usize = 32 << 10;
 
 /// Accepts WebSocket connections until the returned service is dropped.
 ///

@@ -15,7 +15,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::drive::core::link::Outgoing;
 use crate::drive::core::sleep::Awake;
 use crate::drive::core::watch::Watch;
-use crate::drive::net::tcp::Throttle;
+use crate::drive::net::link::Throttle;
 use crate::relay::base::budget::{Budget, Holding, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::charge::Growth;

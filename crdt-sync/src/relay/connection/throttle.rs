@@ -10,7 +10,7 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::Connection;
 use crate::drive::core::link::{Outgoing, QueueObserver};
-use crate::drive::net::tcp::Throttle;
+use crate::drive::net::link::Throttle;
 use crate::relay::auth::clients::Share;
 use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::budget::{Budget, Reservation, guarded};
