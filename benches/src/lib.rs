@@ -1,29 +1,15 @@
-//! crdt-core measured beside its peers, on the same work, in one run.
+//! Documents, texts and sync, measured beside other libraries, on the same work, in one run.
 //!
-//! A [`Row`] is one line of a table: what is done, and in which unit. A [`Job`] is one contestant doing that work: it prepares,
-//! then runs, and only the running is timed.
+//! [`crdt_types_bench`] has the rows of the plain types, and the ways to measure and to report.
 //!
 //! ```text
-//! contestant/  each library, behind the traits of replica.rs
-//! measure.rs   the ways to measure any of them
+//! contestant/  each large library
 //! work/        the rows, one file for each subject
-//! bin/table.rs runs the jobs; report.rs writes results/
+//! bin/table.rs runs them
 //! ```
-//!
-//! [`contestant`] says what each peer can be compared in.
 
-pub mod allocation;
 pub mod contestant;
-pub mod job;
-pub mod machine;
-pub mod measure;
-pub mod replica;
-pub mod report;
-pub mod row;
 pub mod trace;
 pub mod work;
-pub mod workload;
 
-pub use contestant::Who;
-pub use job::Job;
-pub use row::Row;
+use crdt_types_bench::{Job, Row, Who, allocation, measure, replica, row, workload};

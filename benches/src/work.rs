@@ -1,18 +1,14 @@
 //! The work of every row, one file per subject, all contestants of a row side by side.
 
-pub mod clock;
 pub mod cluster;
-pub mod counter;
 pub mod curve;
 pub mod flood;
 pub mod frames;
 pub mod map;
-pub mod memory;
 pub mod reach;
-pub mod register;
-pub mod set;
 pub mod spread;
 pub mod store;
+pub mod string;
 pub mod sync;
 pub mod text;
 pub mod tree;
@@ -25,17 +21,10 @@ pub const SIZE: usize = 1_000_000;
 /// Elements in the state of a contestant whose edits cost what is held.
 pub const REDUCED: usize = 10_000;
 
-/// Operations in one run, where each takes nanoseconds.
-pub const QUICK: usize = 100_000;
-
 /// All jobs, in the order of the table.
 pub fn jobs() -> Vec<Job> {
     let subjects = [
-        clock::jobs,
-        counter::jobs,
-        register::jobs,
-        set::jobs,
-        memory::jobs,
+        string::jobs,
         map::jobs,
         tree::jobs,
         text::jobs,

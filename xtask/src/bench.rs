@@ -1,8 +1,11 @@
-//! `cargo xtask bench [filter]`: measures beside the peers, prints the table with
-//! its ratios and stores it under `benches/results`.
+//! `cargo xtask bench types [FILTER]`: measures clocks, counters, registers, sets and maps beside their peers, prints the
+//! table with its ratios and stores it under `benches/results`.
+//!
+//! `cargo xtask bench [FILTER]`: the same for documents, texts and sync. Without a filter, it measures the types, too.
 //!
 //! `cargo xtask bench journeys [TRACE] [OPTIONS]`: what users of the package wait for, in Node and Chromium, beside its peers.
-//! It also brings the README's figures up to date; `--readme` does that alone. `benches/README.md` has the options.
+//! Like `types`, it brings the README's figures up to date; `--readme` does that alone.
+//! `benches/README.md` has the options.
 //!
 //! `cargo xtask bench rich`: random commands, hard pairs of edits, and keystrokes, in ProseMirror with each library's binding.
 //!
@@ -31,8 +34,12 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if arguments.iter().any(|argument| argument == "--readme") {
         return figures::write();
     }
-    let Some((first, rest)) = arguments.split_first() else { return native("table", arguments) };
+    let Some((first, rest)) = arguments.split_first() else {
+        types(&[])?;
+        return native("table", &[]);
+    };
     match (first.as_str(), rest) {
+        ("types", _) => types(rest),
         ("web", _) => in_node("workloads", &absolute(rest)),
         ("tree", _) => in_node("tree", rest),
         ("json", _) => in_node("json", &absolute(rest)),
@@ -48,9 +55,13 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     }
 }
 
+fn types(filters: &[String]) -> Outcome {
+    run::run(optimised("benches/types").arg("--").args(filters))?;
+    figures::write()
+}
+
 fn gossip(arguments: &[String]) -> Outcome {
-    let mut command = run::cargo(["run", "--locked", "--release", "--manifest-path", "benches/gossip/Cargo.toml"]);
-    run::run(command.arg("--").args(arguments))
+    run::run(optimised("benches/gossip").arg("--").args(arguments))
 }
 
 fn parallel() -> Outcome {
@@ -75,8 +86,12 @@ fn in_node(name: &str, arguments: &[String]) -> Outcome {
 
 /// A program of the benches.
 fn native(program: &str, arguments: &[String]) -> Outcome {
-    let mut command = run::cargo(["run", "--locked", "--release", "--manifest-path", "benches/Cargo.toml"]);
-    run::run(command.args(["--bin", program, "--"]).args(arguments))
+    run::run(optimised("benches").args(["--bin", program, "--"]).args(arguments))
+}
+
+/// The command that runs the package in this folder.
+fn optimised(folder: &str) -> Command {
+    run::cargo(["run", "--locked", "--release", "--manifest-path", &format!("{folder}/Cargo.toml")])
 }
 
 /// Trips, bytes and times of reads, acknowledgements and commits.

@@ -1,43 +1,47 @@
-//! Copies the headline rows of the stored run of the journeys into the README and the page on performance.
-//! `cargo xtask bench journeys` writes them, and `cargo xtask test` compares, so no page can claim what was not measured.
+//! Copies the headline rows of the stored benchmarks into the README.
+//! `cargo xtask bench` writes them, and `cargo xtask test` compares, so the README cannot claim what was not measured.
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 
-const RESULTS: &str = "benches/results/journeys.md";
-const BEGIN: &str = "<!-- figures: written by `cargo xtask bench`, compared by `cargo xtask test` -->\n";
+const README: &str = "README.md";
 const END: &str = "<!-- end of figures -->\n";
 
-/// A page that repeats rows of the result, between the marks [`BEGIN`] and [`END`].
-struct Page {
-    path: &'static str,
-    /// The first words of each row. They are named here, so that a row is shown whether it was won or lost.
+/// Some rows of a stored table, which the README repeats between the marks [`Excerpt::begin`] and [`END`].
+struct Excerpt {
+    /// The page that has the whole table.
+    source: &'static str,
+    /// The first cells of the table's head. Only so many columns are shown.
+    columns: &'static [&'static str],
+    /// How each row begins. They are named here, so that a row is shown whether it was won or lost.
     headlines: &'static [&'static str],
 }
 
-const PAGES: [Page; 2] = [
-    Page {
-        path: "README.md",
+const EXCERPTS: [Excerpt; 3] = [
+    Excerpt {
+        source: "benches/results/types.md",
+        columns: &["work", "crdt-core", "crdts", "× crdts"],
         headlines: &[
-            "a keystroke",
-            "fill a board",
-            "load and read 10 MB",
-            "download of a page",
-            "cold page to first edit",
+            "version vector of 100: compare with a later one",
+            "counter: merge 1000 new replicas",
+            "last-writer register: write, encode",
+            "set of 10 strings: edit, encode",
+            "set of 10³ structs: decode |",
+            "set of 10⁵ `u64`: decode and merge a state",
+            "set of 10⁶ `u64`: memory",
         ],
     },
-    Page {
-        path: "docs/reference/performance.md",
+    Excerpt {
+        source: "docs/reference/performance.md",
+        columns: &["system", "nodes", "5 writes a second: µs", "bytes", "ms", "200 a second: µs", "bytes", "ms"],
+        headlines: &["`tcp::join` | 20 |", "chitchat, 1 s | 20 |", "chitchat, 20 ms | 20 |"],
+    },
+    Excerpt {
+        source: "benches/results/journeys.md",
+        columns: &["journey", "crdt-wasm", "Yjs 13", "Yjs 14", "Loro", "Automerge", "× Yjs 13"],
         headlines: &[
             "a keystroke",
-            "its bytes, ours",
-            "its bytes, if each delta",
-            "a keystroke with stores",
-            "fill a list",
             "fill a board",
-            "the same fill",
-            "drag 200",
-            "the same drag",
             "load and read the cards",
             "load and read 10 MB",
             "download of a page",
@@ -46,94 +50,108 @@ const PAGES: [Page; 2] = [
     },
 ];
 
-/// Puts the figures of the newest run into the pages.
+/// Puts the figures of the newest runs into the README.
 pub(crate) fn write() -> Outcome {
-    for page in PAGES {
-        if let Some(text) = page.updated()? {
-            run::write(&run::root().join(page.path), &text)?;
-            println!("{} has the new figures", page.path);
-        }
+    if let Some(text) = updated()? {
+        run::write(&run::root().join(README), &text)?;
+        println!("{README} has the new figures");
     }
     Ok(())
 }
 
-/// Fails unless the pages show the figures of the newest run.
+/// Fails unless the README shows the figures of the newest runs.
 pub(crate) fn compare() -> Result<Verdict, Failure> {
-    for page in PAGES {
-        if page.updated()?.is_some() {
-            return Err(Failure::new(format!(
-                "{} does not show the figures of the newest run in {RESULTS}: `cargo xtask bench --readme` writes them",
-                page.path
-            )));
-        }
+    if updated()?.is_some() {
+        return Err(Failure::new(format!(
+            "{README} does not show the figures of the newest runs: `cargo xtask bench --readme` writes them"
+        )));
     }
     Ok(Verdict::Passed)
 }
 
-impl Page {
-    /// Returns the text of the page with the newest figures, or `None` if it has them already.
-    fn updated(&self) -> Result<Option<String>, Failure> {
-        let text = run::read(&run::root().join(self.path))?;
-        let newest = table(&run::read(&run::root().join(RESULTS))?, self.headlines)?;
-        let updated =
-            with_table(&text, &newest).ok_or_else(|| Failure::new(format!("{} needs {BEGIN} and {END}", self.path)))?;
-        Ok((updated != text).then_some(updated))
+/// Returns the README with the newest figures, or `None` if it has them already.
+fn updated() -> Result<Option<String>, Failure> {
+    let present = run::read(&run::root().join(README))?;
+
+    let mut text = present.clone();
+    for excerpt in EXCERPTS {
+        let table = excerpt.table(&run::read(&run::root().join(excerpt.source))?)?;
+        text = excerpt.placed(&text, &table)?;
     }
+    Ok((text != present).then_some(text))
 }
 
-/// The head of the first table, and the first row that begins with each headline.
-fn table(results: &str, headlines: &[&str]) -> Result<String, Failure> {
-    let table = results.split("\n\n").find(|block| block.starts_with('|')).unwrap_or_default();
-    let rows: Vec<Vec<&str>> = table.lines().map(cells).collect();
-    let [head, rule, body @ ..] = rows.as_slice() else {
-        return Err(Failure::new(format!("{RESULTS} has no table")));
-    };
-    let line = |row: &[&str]| format!("| {} |\n", row.join(" | "));
-    let mut shown = vec![line(head), line(rule)];
-    for headline in headlines {
-        let row = body.iter().find(|row| row.first().is_some_and(|words| words.starts_with(headline)));
-        let row = row.ok_or_else(|| Failure::new(format!("{RESULTS} has no row that begins with {headline:?}")))?;
-        shown.push(line(row));
+impl Excerpt {
+    fn begin(&self) -> String {
+        format!("<!-- figures from {}, by `cargo xtask bench --readme` -->\n", self.source)
     }
-    Ok(shown.concat())
+
+    /// The head of the first table that has the columns, and its first row that begins with each headline.
+    fn table(&self, page: &str) -> Result<String, Failure> {
+        let Self { source, columns, headlines } = self;
+        let mut blocks = page.split("\n\n").map(|block| Vec::from_iter(block.lines().map(cells)));
+        let rows = blocks.find(|rows| rows.first().is_some_and(|head| head.starts_with(columns))).unwrap_or_default();
+        let [head, rule, body @ ..] = rows.as_slice() else {
+            return Err(Failure::new(format!("{source} has no table with the columns {columns:?}")));
+        };
+
+        let line = |row: &[&str]| format!("| {} |\n", row[..columns.len().min(row.len())].join(" | "));
+        let mut shown = vec![line(head), line(rule)];
+        for headline in *headlines {
+            let row = body.iter().find(|row| row.join(" | ").starts_with(headline));
+            let row = row.ok_or_else(|| Failure::new(format!("{source} has no row that begins with {headline:?}")))?;
+            shown.push(line(row));
+        }
+        Ok(shown.concat())
+    }
+
+    /// Returns the README with this table between the two marks.
+    fn placed(&self, readme: &str, table: &str) -> Result<String, Failure> {
+        let begin = self.begin();
+        let missing = || Failure::new(format!("{README} needs {begin} and {END}"));
+        let (before, rest) = readme.split_once(&begin).ok_or_else(missing)?;
+        let (_, after) = rest.split_once(END).ok_or_else(missing)?;
+        Ok(format!("{before}{begin}{table}{END}{after}"))
+    }
 }
 
 fn cells(row: &str) -> Vec<&str> {
     row.trim_matches('|').split('|').map(str::trim).collect()
 }
 
-/// Returns the page with this table between its two marks, or `None` if it lacks one of them.
-fn with_table(page: &str, table: &str) -> Option<String> {
-    let (before, rest) = page.split_once(BEGIN)?;
-    let (_, after) = rest.split_once(END)?;
-    Some(format!("{before}{BEGIN}{table}{END}{after}"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const RUN: &str = "# Journeys\n\n| journey | ours |\n|---|--:|\n\
-        | type | 1 |\n| sort | 2 |\n| load a text | 3 |\n| load it again | 4 |\n\n\
+    const RUN: &str = "# Journeys\n\n| peer | version |\n|---|---|\n| type | 9 |\n\n\
+        | journey | ours | note |\n|---|--:|---|\n\
+        | type | 1 | a |\n| sort | 2 | b |\n| load a text | 3 | c |\n| load it again | 4 | d |\n\n\
         | journey | ours |\n|---|---|\n| save | 5 |\n";
+
+    fn excerpt(headlines: &'static [&'static str]) -> Excerpt {
+        Excerpt { source: "run.md", columns: &["journey", "ours"], headlines }
+    }
 
     #[test]
     fn the_headlines_are_shown_won_or_lost() {
-        let shown = table(RUN, &["type", "load"]).unwrap();
+        let shown = excerpt(&["type", "load"]).table(RUN).unwrap();
         let expected = "| journey | ours |\n| --- | --: |\n| type | 1 |\n| load a text | 3 |\n";
         assert_eq!(shown, expected);
     }
 
     #[test]
     fn a_headline_that_the_first_table_lacks_is_an_error() {
-        assert!(table(RUN, &["save"]).is_err());
-        assert!(table("# Journeys\n", &[]).is_err());
+        assert!(excerpt(&["save"]).table(RUN).is_err());
+        assert!(excerpt(&[]).table("# Journeys\n").is_err());
     }
 
     #[test]
     fn only_what_lies_between_the_marks_is_replaced() {
-        let readme = format!("before\n{BEGIN}old\n{END}after\n");
-        assert_eq!(with_table(&readme, "new\n").unwrap(), format!("before\n{BEGIN}new\n{END}after\n"));
-        assert!(with_table("no marks", "new\n").is_none());
+        let excerpt = excerpt(&[]);
+        let other = EXCERPTS[0].begin();
+        let readme = |table| format!("{other}other\n{END}before\n{}{table}{END}after\n", excerpt.begin());
+
+        assert_eq!(excerpt.placed(&readme("old\n"), "new\n").unwrap(), readme("new\n"));
+        assert!(excerpt.placed("no marks", "new\n").is_err());
     }
 }

@@ -9,7 +9,7 @@ use crate::{fuzz, new_user, textbook, tools, wasm};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
-    for outside in ["benches", "benches/gossip", fuzz::PACKAGE, "xtask/counts"] {
+    for outside in ["benches", "benches/gossip", "benches/types", fuzz::PACKAGE, "xtask/counts"] {
         run::run(&mut run::cargo(["fmt", "--check", "--manifest-path", &format!("{outside}/Cargo.toml")]))?;
     }
     // Programs of their own, so no crate's formatting reaches them.
@@ -41,6 +41,7 @@ pub(crate) fn benches() -> Checked {
     if cfg!(target_os = "linux") {
         outside("benches/gossip", "--all-targets")?;
     }
+    outside("benches/types", "--all-targets")?;
     passed(outside("benches", "--all-targets"))
 }
 

@@ -69,6 +69,7 @@ usage: cargo xtask COMMAND
   test --ship                    what CI runs: the steps of test and ship except the site, on the optimised package alone
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
+  bench types [filter]           only the plain types, beside crdts and others; writes the README's figures
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time
   bench scale                    many replicas, documents and nodes
   bench gossip [SYSTEM NODES]    what a write costs in groups of up to 100 nodes, beside chitchat
@@ -81,7 +82,7 @@ usage: cargo xtask COMMAND
   bench json [file]              writing and loading a file of JSON in Node, beside Yjs
   bench tree [nodes]             creating, moving and loading the nodes of a tree in Node, beside Loro
   bench traces FOLDER            replay recorded editing with Text, and check the texts
-  bench --readme                 write the newest stored figures into the README and the page on performance
+  bench --readme                 write the newest stored figures into the README
   counts [--write]               hold the instructions of the basic operations against the stored counts, or store them
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)

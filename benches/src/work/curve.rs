@@ -4,12 +4,12 @@
 //! large one would not: that shows the processor, and there a bare table grows tenfold.
 
 use super::SIZE;
-use super::map::nested;
-use super::set::{Edits, Ours, Table, fresh, gone, set};
 use crate::contestant::{ours, table};
-use crate::measure::{Script, deltas_of, each};
+use crate::measure::{Script, each};
 use crate::replica::Deltas;
 use crate::{Job, Row};
+use crdt_types_bench::work::map::nested;
+use crdt_types_bench::work::set::{Edits, Ours, Table, fresh, gone, set};
 
 pub const SIZES: [usize; 2] = [1_000, SIZE];
 
@@ -29,6 +29,12 @@ pub fn jobs() -> Vec<Job> {
         each!(jobs, R in [ours::Sets, table::Sets] => cold(row, move || nested::<R>(size, STEPS)));
     }
     jobs
+}
+
+/// The replica of a script, and the deltas of its edits.
+fn deltas_of<R: Deltas>((base, edits): (R, Vec<R::Edit>)) -> (R, Vec<Option<R::Delta>>) {
+    let mut writer = base.fork(6);
+    (base, edits.iter().map(|edit| Some(writer.delta(edit))).collect())
 }
 
 fn cold<R: Deltas>(row: &'static Row, script: impl Script<R>) -> Job {

@@ -20,7 +20,7 @@ pub fn jobs() -> Vec<Job> {
     each!(jobs, R in [Ours, Loro] => edits(&CREATE, NODES, || (R::new(1), births())));
     each!(jobs, R in [Ours, Loro] => edits(&MOVE, NODES, || (R::of(&births()), moves(2, NODES))));
     each!(jobs, R in [Ours, Loro] => states::<R>(&MERGE, 1, || apart(&births(), &moves(2, 1_000), &moves(3, 1_000))));
-    each!(jobs, R in [Ours, Loro] => decoding(&LOAD, moved::<R>));
+    each!(jobs, R in [Ours, Loro] => decoding(&LOAD, 1, moved::<R>));
     each!(jobs, R in [Ours, Loro] => bytes(&BYTES, NODES, moved::<R>));
     each!(jobs, R in [Ours, Loro] => memory(&MEMORY, NODES, moved::<R>));
     jobs

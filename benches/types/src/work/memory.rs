@@ -3,7 +3,6 @@
 //! crdt-kit keeps a tombstone for all that was removed. dson is measured without the cache of dots which its first join fills.
 
 use super::set::{Crdts, Dson, Kit, Ours, set};
-use super::{QUICK, SIZE};
 use crate::measure::{each, edits, memory};
 use crate::replica::{Replica, SetEdit};
 use crate::workload::{Random, inserts, numbers};
@@ -15,17 +14,24 @@ static CHURN: Row = Row::bytes("memory/churn", "set of 10⁴: memory per element
 static SCATTERED: Row = Row::bytes("memory/scattered", "set of 10⁶ of which 10⁴ are left: memory per element");
 static CHURN_TIME: Row = Row::time("memory/churn_time", "set of 10⁴: replace an element");
 
+const MILLION: usize = 1_000_000;
+
+/// Replacements in one timed run.
+const REPLACEMENTS: usize = 100_000;
+
 /// Elements left.
 const LEFT: usize = 10_000;
 
 pub fn jobs() -> Vec<Job> {
     let mut jobs = Vec::new();
-    for (row, size) in [(&ELEMENT, SIZE), (&FRESH, LEFT)] {
+    for (row, size) in [(&ELEMENT, MILLION), (&FRESH, LEFT)] {
         each!(jobs, R in [Ours, Crdts, Kit, Dson] => memory(row, size, move || set::<R>(size)));
     }
-    each!(jobs, R in [Ours, Crdts, Kit] => memory(&CHURN, LEFT, || set::<R>(LEFT).after(5, &replacements(SIZE))));
+    each!(jobs, R in [Ours, Crdts, Kit] => memory(&CHURN, LEFT, || set::<R>(LEFT).after(5, &replacements(MILLION))));
     each!(jobs, R in [Ours, Crdts, Kit] => memory(&SCATTERED, LEFT, || R::of(&thinned())));
-    each!(jobs, R in [Ours, Crdts, Kit] => edits(&CHURN_TIME, QUICK, || (set::<R>(LEFT), replacements(QUICK))));
+    each!(jobs, R in [Ours, Crdts, Kit] => {
+        edits(&CHURN_TIME, REPLACEMENTS, || (set::<R>(LEFT), replacements(REPLACEMENTS)))
+    });
     jobs
 }
 
@@ -38,7 +44,7 @@ fn replacements(count: usize) -> Vec<SetEdit<u64>> {
 
 /// All are inserted first, and every hundredth stays.
 fn thinned() -> Vec<SetEdit<u64>> {
-    let all = numbers(1, SIZE);
-    let gone = all.chunks(SIZE / LEFT).flat_map(|chunk| &chunk[1..]).map(|element| SetEdit::Remove(*element));
+    let all = numbers(1, MILLION);
+    let gone = all.chunks(MILLION / LEFT).flat_map(|chunk| &chunk[1..]).map(|element| SetEdit::Remove(*element));
     inserts(all.clone()).into_iter().chain(gone).collect()
 }

@@ -20,6 +20,8 @@ pub struct Figure {
 /// All figures of a run, in the order in which they were taken.
 pub struct Report {
     pub machine: Machine,
+    /// The peer that is shown in every row, also where another one is better.
+    pub rival: Option<Who>,
     pub figures: Vec<Figure>,
 }
 
@@ -53,7 +55,11 @@ impl Report {
         let named = |peer: &Figure| format!("{} {}", peer.who.name(), cell(peer));
         let less = self.best_peer(row, true).filter(|less| less.value < peer.value.min(ours.value));
         let less = less.map_or_default(|less| format!(" ({})", named(less)));
-        Some(format!("| {} | {} | {}{less} | {} |\n", row.work, cell(ours), named(peer), ratio(ours, peer)))
+        let rival = self.rival.map_or_default(|rival| match self.figure(row.name, rival) {
+            Some(rival) => format!(" {} | {} |", cell(rival), ratio(ours, rival)),
+            None => " – | – |".to_owned(),
+        });
+        Some(format!("| {} | {} |{rival} {}{less} | {} |\n", row.work, cell(ours), named(peer), ratio(ours, peer)))
     }
 
     fn beside_smaller(&self, row: &Row) -> Option<String> {
@@ -63,9 +69,14 @@ impl Report {
 
     /// A summary as Markdown: the rows that have a peer, and those that show how a cost grows.
     pub fn markdown(&self) -> String {
-        const PEERS: &str = "A ratio below 1 is in favour of crdt-core. In brackets is a faster library that makes no delta or keeps no text.\n\
-            `@ 10⁴` marks a smaller size.\n\n| work | crdt-core | the best other | ratio |\n|---|--:|---|--:|";
+        const LEGEND: &str = "A ratio below 1 is in favour of crdt-core. In brackets is a faster library that makes no delta or keeps no text.\n\
+            `@ 10⁴` marks a smaller size.";
         const GROWTH: &str = "| work, at two sizes | small | large | ratio |\n|---|--:|--:|--:|";
+        let rival = self.rival.map_or_default(|rival| format!(" {0} | × {0} |", rival.name()));
+        let rule = if self.rival.is_some() { "--:|--:|" } else { "" };
+        let peers =
+            format!("{LEGEND}\n\n| work | crdt-core |{rival} the best other | ratio |\n|---|--:|{rule}---|--:|");
+
         let table = |head: &str, line: fn(&Self, &Row) -> Option<String>| {
             let lines = String::from_iter(self.rows().into_iter().filter_map(|row| line(self, row)));
             if lines.is_empty() { lines } else { format!("\n{head}\n{lines}") }
@@ -74,7 +85,7 @@ impl Report {
         format!(
             "# Measured on {date}\n\n{processor}, load {load}, {rustc}, medians.\n\
             The JSON file beside this page has all figures and versions.\n{}{}",
-            table(PEERS, Self::beside_peers),
+            table(&peers, Self::beside_peers),
             table(GROWTH, Self::beside_smaller),
         )
     }

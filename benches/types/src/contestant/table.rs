@@ -1,7 +1,7 @@
 //! `hashbrown`: bare tables. A merge looks each key of the other up, and inserts what is missing or later.
 
 use crate::Who;
-use crate::replica::{Deltas, InsertUnder, Replica, SetEdit, Write, lent};
+use crate::replica::{Deltas, InsertUnder, Replica, SetEdit, Write, digest, lent};
 use hashbrown::{HashMap, HashSet};
 
 pub type Set = Table<HashSet<u64>>;
@@ -15,6 +15,7 @@ pub trait Edited: Clone + Default + 'static {
     type Edit: Clone + 'static;
     fn make(&mut self, edit: &Self::Edit);
     fn join(&mut self, other: &Self);
+    fn digest(&self) -> u64;
 }
 
 impl Edited for HashSet<u64> {
@@ -29,6 +30,10 @@ impl Edited for HashSet<u64> {
 
     fn join(&mut self, other: &Self) {
         other.iter().for_each(|element| _ = self.insert(*element));
+    }
+
+    fn digest(&self) -> u64 {
+        digest(self)
     }
 }
 
@@ -45,6 +50,10 @@ impl Edited for HashMap<String, (u64, Option<u64>)> {
             *held = (*held).max(*written);
         }
     }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter().filter_map(|(key, (_, value))| Some((key, (*value)?))))
+    }
 }
 
 impl Edited for HashMap<String, HashSet<u64>> {
@@ -56,6 +65,10 @@ impl Edited for HashMap<String, HashSet<u64>> {
 
     fn join(&mut self, other: &Self) {
         other.iter().for_each(|(key, elements)| self.entry_ref(key.as_str()).or_default().join(elements));
+    }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter().map(|(key, set)| (key, digest(set))))
     }
 }
 
@@ -82,6 +95,10 @@ impl<S: Edited> Replica for Table<S> {
 
     fn merge(&mut self, other: &mut Option<S>) {
         self.0.join(lent(other));
+    }
+
+    fn digest(&self) -> Option<u64> {
+        Some(self.0.digest())
     }
 }
 

@@ -1,6 +1,7 @@
 //! What a contestant offers, and the edits that it is asked for.
 
 use crate::Who;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
 /// One replica of one data type in one library.
 pub trait Replica: Sized + 'static {
@@ -21,6 +22,12 @@ pub trait Replica: Sized + 'static {
     /// A library that consumes the state takes it, so that dropping it is part of its merge.
     fn merge(&mut self, other: &mut Option<Self::State>);
 
+    /// The [`digest`] of what a reader sees, by which the contestants of a row check each other. A library without one
+    /// is not checked.
+    fn digest(&self) -> Option<u64> {
+        None
+    }
+
     /// Makes many edits, outside of a measurement.
     fn fill(&mut self, edits: &[Self::Edit]) {
         edits.iter().for_each(|edit| self.edit(edit));
@@ -40,13 +47,12 @@ pub trait Replica: Sized + 'static {
     }
 }
 
-/// A replica that can pass on one edit alone.
+/// A replica that can pass on one edit alone, in memory.
 pub trait Deltas: Replica {
     type Delta: Clone + 'static;
 
     /// Makes one edit.
     fn delta(&mut self, edit: &Self::Edit) -> Self::Delta;
-    /// A library that consumes the delta takes it.
     fn apply(&mut self, delta: &mut Option<Self::Delta>);
 }
 
@@ -56,11 +62,21 @@ pub trait Stored: Replica {
     fn decode(bytes: &[u8]) -> Self;
 }
 
+/// A replica whose deltas and states travel as bytes.
+pub trait Sent: Stored {
+    /// Makes one edit, and encodes its delta.
+    fn send(&mut self, edit: &Self::Edit) -> Vec<u8>;
+    /// Decodes a delta, and merges it.
+    fn receive(&mut self, bytes: &[u8]);
+    /// Decodes a state, and merges it.
+    fn receive_state(&mut self, bytes: &[u8]);
+}
+
 /// An add-wins set of numbers.
 pub trait NumberSet: Replica<Edit = SetEdit<u64>> {
     fn contains(&self, element: u64) -> bool;
     /// Makes the edits, and returns the one message that carries them.
-    fn send(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8>;
+    fn send_all(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8>;
 }
 
 #[derive(Clone)]
@@ -85,6 +101,12 @@ pub struct InsertUnder(pub String, pub u64);
 pub enum TreeEdit {
     Create { parent: Option<usize> },
     Move { node: usize, parent: Option<usize> },
+}
+
+/// A hash of some items that does not depend on their order.
+pub fn digest(items: impl IntoIterator<Item: Hash>) -> u64 {
+    let hasher = BuildHasherDefault::<DefaultHasher>::new();
+    items.into_iter().map(|item| hasher.hash_one(item)).fold(0, u64::wrapping_add)
 }
 
 /// Takes what a merge consumes.

@@ -2,20 +2,22 @@
 
 use super::{from_postcard, postcard_bytes};
 use crate::Who;
-use crate::replica::{Deltas, NumberSet, Replica, SetEdit, Stored, Write, lent};
+use crate::replica::{NumberSet, Replica, Sent, SetEdit, Stored, Write, digest, lent};
 use crdt_kit::clock::HybridTimestamp;
 use crdt_kit::{Crdt, DeltaCrdt, GCounter, GSet, LWWMap, LWWRegister, MVRegister, ORSet, PNCounter};
 use serde::{Serialize, de::DeserializeOwned};
+use std::hash::Hash;
 
 pub type Set<T> = Kit<ORSet<T>>;
 pub type Registers = Kit<LWWMap<String, u64>>;
 
-pub struct Kit<S>(S);
+pub struct Kit<S>(pub S);
 
 pub trait Edited: Crdt + Clone + 'static {
     type Edit: 'static;
     fn empty(id: u64) -> Self;
     fn make(&mut self, edit: &Self::Edit);
+    fn digest(&self) -> u64;
 }
 
 fn stamp(physical: u64) -> HybridTimestamp {
@@ -24,77 +26,119 @@ fn stamp(physical: u64) -> HybridTimestamp {
 
 impl Edited for GCounter {
     type Edit = u64;
+
     fn empty(id: u64) -> Self {
         Self::new(id)
     }
+
     fn make(&mut self, amount: &u64) {
         self.increment_by(*amount);
+    }
+
+    fn digest(&self) -> u64 {
+        digest([self.value().to_string()])
     }
 }
 
 impl Edited for PNCounter {
     type Edit = bool;
+
     fn empty(id: u64) -> Self {
         Self::new(id)
     }
+
     fn make(&mut self, up: &bool) {
         if *up { self.increment() } else { self.decrement() }
+    }
+
+    fn digest(&self) -> u64 {
+        digest([self.value().to_string()])
     }
 }
 
 impl Edited for GSet<u64> {
     type Edit = u64;
+
     fn empty(_: u64) -> Self {
         Self::new()
     }
+
     fn make(&mut self, element: &u64) {
         self.insert(*element);
+    }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter())
     }
 }
 
 impl Edited for LWWRegister<u64> {
     type Edit = (u64, u64);
+
     fn empty(_: u64) -> Self {
         Self::with_timestamp(0, stamp(0))
     }
+
     fn make(&mut self, (wall_ms, value): &(u64, u64)) {
         self.set_with_timestamp(*value, stamp(*wall_ms));
+    }
+
+    fn digest(&self) -> u64 {
+        digest([self.value()])
     }
 }
 
 impl Edited for MVRegister<u64> {
     type Edit = u64;
+
     fn empty(id: u64) -> Self {
         Self::new(id)
     }
+
     fn make(&mut self, value: &u64) {
         self.set(*value);
     }
+
+    fn digest(&self) -> u64 {
+        digest(self.values())
+    }
 }
 
-impl<T: Ord + Clone + 'static> Edited for ORSet<T> {
+impl<T: Ord + Hash + Clone + 'static> Edited for ORSet<T> {
     type Edit = SetEdit<T>;
+
     fn empty(id: u64) -> Self {
         Self::new(id)
     }
+
     fn make(&mut self, edit: &SetEdit<T>) {
         match edit {
             SetEdit::Insert(element) => self.insert(element.clone()),
             SetEdit::Remove(element) => _ = self.remove(element),
         }
     }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter())
+    }
 }
 
 impl Edited for LWWMap<String, u64> {
     type Edit = Write;
+
     fn empty(_: u64) -> Self {
         Self::new()
     }
+
     fn make(&mut self, Write { wall_ms, key, value }: &Write) {
         match value {
             Some(value) => self.insert(key.clone(), *value, stamp(*wall_ms)),
             None => _ = self.remove(key, stamp(*wall_ms)),
         }
+    }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter())
     }
 }
 
@@ -126,19 +170,9 @@ impl<S: Edited> Replica for Kit<S> {
     fn merge(&mut self, other: &mut Option<S>) {
         self.0.merge(lent(other));
     }
-}
 
-impl<S: Edited + DeltaCrdt<Delta: Clone>> Deltas for Kit<S> {
-    type Delta = S::Delta;
-
-    fn delta(&mut self, edit: &S::Edit) -> S::Delta {
-        let before = self.state();
-        self.edit(edit);
-        self.0.delta(&before)
-    }
-
-    fn apply(&mut self, delta: &mut Option<S::Delta>) {
-        self.0.apply_delta(lent(delta));
+    fn digest(&self) -> Option<u64> {
+        Some(self.0.digest())
     }
 }
 
@@ -152,12 +186,31 @@ impl<S: Edited + Serialize + DeserializeOwned> Stored for Kit<S> {
     }
 }
 
+impl<S> Sent for Kit<S>
+where
+    S: Edited + DeltaCrdt<Delta: Serialize + DeserializeOwned> + Serialize + DeserializeOwned,
+{
+    fn send(&mut self, edit: &S::Edit) -> Vec<u8> {
+        let before = self.state();
+        self.edit(edit);
+        postcard_bytes(&self.0.delta(&before))
+    }
+
+    fn receive(&mut self, bytes: &[u8]) {
+        self.0.apply_delta(&from_postcard(bytes));
+    }
+
+    fn receive_state(&mut self, bytes: &[u8]) {
+        self.0.merge(&from_postcard(bytes));
+    }
+}
+
 impl NumberSet for Set<u64> {
     fn contains(&self, element: u64) -> bool {
         self.0.contains(&element)
     }
 
-    fn send(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
+    fn send_all(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
         let before = self.state();
         self.fill(edits);
         postcard_bytes(&self.0.delta(&before))

@@ -33,7 +33,7 @@ impl Machine {
 
 /// The version in this workspace's own lock file.
 fn locked_version(name: &str) -> Option<String> {
-    let lock = include_str!("../Cargo.lock");
+    let lock = include_str!("../../Cargo.lock");
     let name = format!("name = \"{name}\"\n");
     // The highest: another crate may have locked an older one for itself.
     let versions = lock

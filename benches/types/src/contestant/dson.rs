@@ -2,7 +2,8 @@
 
 use super::{from_postcard, postcard_bytes};
 use crate::Who;
-use crate::replica::{Deltas, NumberSet, Replica, SetEdit, Stored, Write, taken};
+use crate::replica::{NumberSet, Replica, SetEdit, Stored, Write, digest, taken};
+use dson::crdts::mvreg::MvRegValue;
 use dson::sentinel::DummySentinel;
 use dson::{CausalDotStore, Dot, DotFun, DotMap, DotStoreJoin, Identifier, MvReg};
 use serde::{Serialize, de::DeserializeOwned};
@@ -23,6 +24,7 @@ pub trait Edited: DotStoreJoin<DummySentinel> + Clone + Default + 'static {
     fn replaced(&self, edit: &Self::Edit) -> Vec<Dot>;
     /// Makes the edit in the store alone. Returns whether it took the dot.
     fn place(&mut self, dot: Dot, edit: &Self::Edit) -> bool;
+    fn digest(&self) -> u64;
 }
 
 impl Edited for MvReg {
@@ -36,6 +38,10 @@ impl Edited for MvReg {
         *self = Self::default();
         self.push(dot, *value);
         true
+    }
+
+    fn digest(&self) -> u64 {
+        digest(numbers(self))
     }
 }
 
@@ -57,6 +63,10 @@ impl<T: Hash + Eq + Clone + Debug + 'static> Edited for DotMap<T, DotFun<()>> {
         }
         matches!(edit, SetEdit::Insert(_))
     }
+
+    fn digest(&self) -> u64 {
+        digest(self.keys())
+    }
 }
 
 impl Edited for DotMap<String, MvReg> {
@@ -77,6 +87,17 @@ impl Edited for DotMap<String, MvReg> {
         }
         value.is_some()
     }
+
+    fn digest(&self) -> u64 {
+        digest(self.iter().flat_map(|(key, register)| numbers(register).map(move |value| (key, value))))
+    }
+}
+
+fn numbers(register: &MvReg) -> impl Iterator<Item = u64> {
+    register.0.values().map(|value| match value {
+        MvRegValue::U64(number) => *number,
+        other => panic!("{other:?} was never written"),
+    })
 }
 
 fn identifier(id: u64) -> Identifier {
@@ -122,21 +143,20 @@ impl<S: Edited> Replica for Dson<S> {
     fn merge(&mut self, other: &mut Option<CausalDotStore<S>>) {
         join(&mut self.0, taken(other));
     }
+
+    fn digest(&self) -> Option<u64> {
+        Some(self.0.store.digest())
+    }
 }
 
-impl<S: Edited> Deltas for Dson<S> {
-    type Delta = CausalDotStore<S>;
-
+impl<S: Edited> Dson<S> {
+    /// Makes one edit.
     fn delta(&mut self, edit: &S::Edit) -> CausalDotStore<S> {
         let (mut delta, dot) = (CausalDotStore::<S>::default(), self.0.context.next_dot_for(self.1));
         let taken = delta.store.place(dot, edit).then_some(dot);
         self.0.store.replaced(edit).into_iter().chain(taken).for_each(|dot| delta.context.insert_dot(dot));
         join(&mut self.0, delta.clone());
         delta
-    }
-
-    fn apply(&mut self, delta: &mut Option<CausalDotStore<S>>) {
-        self.merge(delta);
     }
 }
 
@@ -155,7 +175,7 @@ impl NumberSet for Set<u64> {
         self.0.store.has(&element)
     }
 
-    fn send(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
+    fn send_all(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
         let mut batch = CausalDotStore::default();
         edits.iter().for_each(|edit| join(&mut batch, self.delta(edit)));
         postcard_bytes(&batch)

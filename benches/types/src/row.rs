@@ -51,6 +51,11 @@ impl Row {
         Box::leak(Box::new(Self::new(name.leak(), work.leak(), unit)))
     }
 
+    /// A timed row that is named at run time.
+    pub fn kept_time(name: String, work: String) -> &'static Self {
+        Self::kept(name, work, Unit::Time)
+    }
+
     /// Makes two rows of it, which show how a cost grows. Each comes with its size.
     pub fn at_sizes(self, [small, large]: [usize; 2]) -> [(&'static Row, usize); 2] {
         let row = |size, sizes: String| {
