@@ -75,24 +75,50 @@ impl Encoder<'_> {
             return self.segments(stores, run_max);
         }
 
-        let start = self.out.len();
-        self.byte(SEGMENTS);
-        self.segments(stores.clone(), run_max);
-
         // Keys that were written out of their order have dots far apart, at three to five bytes a segment.
-        if stores.clone().all(|dots| dots.into_iter().nth(1).is_none()) {
-            let dots = || stores.clone().flatten();
-            let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).collect();
-            let counters = || dots().map(Dot::counter);
-            let ids_frame = Frame::of(ids.iter().copied());
-            let counters_frame = Frame::of(counters());
-            if is_packed(&ids_frame, &counters_frame, ids.len(), self.out.len() - start - 1) {
-                self.out.truncate(start);
-                self.byte(PACKED);
-                self.packed(&ids_frame, ids.iter().copied());
-                self.packed(&counters_frame, counters());
-            }
+        if let Some(singles) = self.singles(stores.clone())
+            && self.pack(&singles)
+        {
+            return;
         }
+        self.byte(SEGMENTS);
+        self.segments(stores, run_max);
+    }
+
+    /// Collects the dot of each store. Returns `None` if one has several.
+    fn singles(&self, stores: impl Iterator<Item: IntoIterator<Item = Dot>>) -> Option<Singles> {
+        let mut singles = Singles { dots: Vec::with_capacity(stores.size_hint().0), segments_len: 0 };
+        let mut column = self.origin;
+        for dots in stores {
+            let mut dots = dots.into_iter();
+            let dot = dots.next().filter(|_| dots.next().is_none())?;
+
+            // Neighbours mostly have one writer, whose index is then known.
+            let index = match singles.dots.last().zip(column) {
+                Some(((index, _), column)) if column.replica == dot.replica() => *index,
+                _ => self.index_of(dot.replica()),
+            };
+            singles.dots.push((index, dot.counter()));
+            singles.segments_len += segment_len(column, dot, index);
+            column = Some(Origin { replica: dot.replica(), last: dot.counter() });
+        }
+        Some(singles)
+    }
+
+    /// Writes the dots packed, if that is shorter than their segments. Returns whether it is.
+    fn pack(&mut self, Singles { dots, segments_len }: &Singles) -> bool {
+        let ids = || dots.iter().map(|(index, _)| *index);
+        let counters = || dots.iter().map(|(_, counter)| *counter);
+        let ids_frame = Frame::of(ids());
+        let counters_frame = Frame::of(counters());
+        if !is_packed(&ids_frame, &counters_frame, dots.len(), *segments_len) {
+            return false;
+        }
+
+        self.byte(PACKED);
+        self.packed(&ids_frame, ids());
+        self.packed(&counters_frame, counters());
+        true
     }
 
     /// The same as [`dots`](Self::dots) of one store.
@@ -146,11 +172,13 @@ impl Encoder<'_> {
 
 /// Returns the gap from the end of a column to a dot. Returns `None` if a segment has to name that dot in full: a gap
 /// can neither change the replica nor lead backwards.
+#[inline]
 fn gap_to(column: Origin, first: Dot) -> Option<u64> {
     (column.replica == first.replica() && first.counter() > column.last).then(|| first.counter() - column.last - 1)
 }
 
 /// How many bytes a segment takes that begins at `first`, whose replica has this index.
+#[inline]
 fn segment_len(column: Option<Origin>, first: Dot, index: u64) -> usize {
     match column.and_then(|column| gap_to(column, first)) {
         Some(..ESCAPE) => 1,
@@ -162,6 +190,14 @@ fn segment_len(column: Option<Origin>, first: Dot, index: u64) -> usize {
 /// Returns whether `count` stores of one dot each are packed in these frames, if their segments take so many bytes.
 fn is_packed(ids: &Frame, counters: &Frame, count: usize, segments_len: usize) -> bool {
     ids.len(count) + counters.len(count) < segments_len
+}
+
+/// The dots of stores that have one each.
+struct Singles {
+    /// For each, the index of its replica and its counter.
+    dots: Vec<(u64, u64)>,
+    /// How many bytes they take as segments.
+    segments_len: usize,
 }
 
 /// A segment that was read.
@@ -291,7 +327,11 @@ impl Decoder<'_> {
                 return Err(from.error(DecodeErrorKind::TooShort));
             }
             from.charge(run.len())?;
-            dots.extend(run.iter());
+            if run.len() == 1 {
+                dots.push(run.first());
+            } else {
+                dots.extend(run.iter());
+            }
             Ok(())
         })
     }
@@ -466,7 +506,7 @@ impl Decoder<'_> {
         let counters = self.packed(count)?;
         let packed_len = self.position() - start - 1;
 
-        let mut stores = Vec::new();
+        let mut stores = Vec::with_capacity(count);
         let mut column = self.origin;
         let mut segments_len = 0;
         for (index, counter) in ids.into_iter().zip(counters) {

@@ -20,6 +20,7 @@ impl Default for Bounds {
 }
 
 impl Bounds {
+    #[inline]
     pub(super) fn include(&mut self, int: u64) {
         self.lowest = self.lowest.min(int);
         self.highest = self.highest.max(int);
@@ -62,22 +63,23 @@ impl Encoder<'_> {
     pub(super) fn packed(&mut self, frame: &Frame, ints: impl Iterator<Item = u64>) {
         self.varint(frame.base);
         self.byte(frame.width as u8);
+        if frame.width == 0 {
+            return;
+        }
+
         let mut bits = 0u128;
         let mut filled = 0;
         for int in ints {
             debug_assert!((int - frame.base).bit_width() as usize <= frame.width, "the frame is of other integers");
             bits |= u128::from(int - frame.base) << filled;
             filled += frame.width;
-            while filled >= 8 {
-                self.byte(bits as u8);
-                bits >>= 8;
-                filled -= 8;
+            if filled >= 64 {
+                self.raw(&(bits as u64).to_le_bytes());
+                bits >>= 64;
+                filled -= 64;
             }
         }
-
-        if filled > 0 {
-            self.byte(bits as u8);
-        }
+        self.raw(&(bits as u64).to_le_bytes()[..filled.div_ceil(8)]);
     }
 
     /// Writes a column of `count` timestamps. Timestamps from about the same time share most of their bits and take
@@ -101,16 +103,25 @@ impl Decoder<'_> {
             return Err(self.error(DecodeErrorKind::TooLarge));
         }
 
+        if width == 0 {
+            self.spelled_at(start, count > 0 || base == 0)?;
+            return Ok(alloc::vec![base; count]);
+        }
+
+        // The bits are taken 64 at a time, and the last word is filled up with zeros.
         let octets = octets(width, count).ok_or_else(|| self.error(DecodeErrorKind::TooShort))?;
-        let mut octets = self.raw(octets)?.iter();
-        let mask = if width == 0 { 0 } else { u64::MAX >> (64 - width) };
+        let (words, rest) = self.raw(octets)?.as_chunks();
+        let last_word = rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte));
+        let mut words = words.iter();
+
+        let mask = u64::MAX >> (64 - width);
         let mut bits = 0u128;
         let mut filled = 0;
         let mut ints = Vec::with_capacity(count);
         for _ in 0..count {
-            while filled < width {
-                bits |= u128::from(*octets.next().expect("there are enough")) << filled;
-                filled += 8;
+            if filled < width {
+                bits |= u128::from(words.next().map_or(last_word, |word| u64::from_le_bytes(*word))) << filled;
+                filled += 64;
             }
             let int = base.checked_add(bits as u64 & mask).ok_or_else(|| self.error(DecodeErrorKind::TooLarge))?;
             ints.push(int);
@@ -130,7 +141,11 @@ impl Decoder<'_> {
     pub fn stamps(&mut self, count: usize) -> Result<Vec<Timestamp>, DecodeError> {
         let ms = self.packed(count)?;
         let counters = self.packed(count)?;
-        ms.into_iter().zip(counters).map(|(ms, counter)| self.stamp(ms, counter)).collect()
+        let mut stamps = Vec::with_capacity(count);
+        for (ms, counter) in ms.into_iter().zip(counters) {
+            stamps.push(self.stamp(ms, counter)?);
+        }
+        Ok(stamps)
     }
 
     /// Reads a column of one timestamp, and always checks its spelling.

@@ -191,6 +191,7 @@ stores! {
     rw_set: RwSet<u8>;
     or_map: OrMap<String, Counter>;
     nested_maps: OrMap<u8, OrMap<String, OrSet<u8>>>;
+    map_with_marks_and_struct_keys: OrMap<Point, Text>;
     lww_map: LwwMap<String, i64>;
     g_map: GMap<String, BoundedCounter>;
     record: Record;
