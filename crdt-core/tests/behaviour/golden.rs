@@ -309,7 +309,7 @@ fn build() -> Vec<Case> {
     cases.values("floats", [0.0, -1.5, f64::MAX, f64::MIN_POSITIVE, 5e-324].map(|f| Float::new(f).unwrap()).into());
     cases.values("texts", ["", "a", "é", "e\u{301}", "\u{10ffff}", "\0"].map(String::from).into());
     cases.values("texts-alike", ["milk", "salt"].map(String::from).into());
-    cases.values("bytes", vec![vec![], vec![0], vec![255; 200]]);
+    cases.values("bytes", vec![vec![], vec![0u8], vec![255; 200]]);
     cases.values("bytes-alike", vec![[0u8; 4], [255; 4]]);
     cases.values("ids", vec![ReplicaId::from_u128(7), ReplicaId::from_u128(u128::MAX)]);
     cases.values("tuples", vec![(1u8, String::from("a"), Some(-1i64)), (2, String::new(), None)]);
