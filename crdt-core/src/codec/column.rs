@@ -234,6 +234,7 @@ impl Decoder<'_> {
     ///
     /// # Errors
     /// If the tag is unknown.
+    #[inline]
     pub fn tag(&mut self) -> Result<ColumnTag, DecodeError> {
         let byte = self.byte()?;
         TAGS.get(usize::from(byte)).copied().ok_or_else(|| self.error(DecodeErrorKind::Unknown(byte)))

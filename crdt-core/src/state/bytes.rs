@@ -389,11 +389,7 @@ impl<S: DotStore> Canonical for Delta<S> {
     fn read(bytes: &[u8], limits: DecodeLimits, checks_spelling: bool) -> Result<Self, DecodeError> {
         read(bytes, limits, checks_spelling, &[Form::Delta, Form::Additions], |form, from| {
             if form == Form::Additions {
-                let (entries, own) = Entries::read(from)?;
-                // A text can name a replica in full, so the table might have another id in its place.
-                from.spelled_at(1, ids_of(&own).all(|replica| from.table().index_of(replica).is_some()))?;
-                check_table(from, own.replica_count())?;
-                return Ok(Self { entries, own, retired: DotSet::with_seed(from.seed()) });
+                return Self::read_additions(from);
             }
 
             let own = from.dot_set()?;
@@ -418,6 +414,26 @@ impl<S: DotStore> Canonical for Delta<S> {
 }
 
 impl<S: DotStore> Delta<S> {
+    /// Reads the body of a delta that only adds. Its table of ids has just the replicas of its entries. That takes more
+    /// than counting them, as a text can name a replica in full.
+    #[inline]
+    fn read_additions(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let seed = from.seed();
+        if let Some((dot, entry)) = single::read_entry::<S>(from) {
+            from.spelled_at(1, from.ids() == [dot.replica()])?;
+            let mut delta =
+                Self { entries: Entries::new(), own: DotSet::with_seed(seed), retired: DotSet::with_seed(seed) };
+            delta.entries.put(dot, entry, seed);
+            delta.own.insert(dot);
+            return Ok(delta);
+        }
+
+        let (entries, own) = Entries::from_store(read_root(from)?, from)?;
+        from.spelled_at(1, ids_of(&own).all(|replica| from.table().index_of(replica).is_some()))?;
+        check_table(from, own.replica_count())?;
+        Ok(Self { entries, own, retired: DotSet::with_seed(seed) })
+    }
+
     /// Encodes the delta; see [`Canonical::encode`].
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {

@@ -126,7 +126,7 @@ impl<S: DotStore> Entries<S> {
     }
 
     /// Converts a store that was just read into entries, and returns them with their dots. Fails if it has a dot twice.
-    fn from_store(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+    pub(super) fn from_store(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let mut dot_count = 0;
         let mut last_run = None;
         store.visit(&mut |dots, place| (dot_count, last_run) = (dot_count + dots.len(), Some((dots.first(), place))));

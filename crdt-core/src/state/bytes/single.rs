@@ -37,8 +37,6 @@ impl<S: DotStore> Entries<S> {
     /// Decodes no entry or one, and returns the entries with the set of their dots. Returns `None`, and leaves the
     /// decoder as it was, if the bytes need the general path or are not canonical.
     pub(crate) fn read_single(from: &mut Decoder<'_>) -> Option<(Self, DotSet)> {
-        #[cfg(test)]
-        crate::short_paths::ShortPath::Read.is_open().then_some(())?;
         let mut entries = Self::new();
         let mut dots = DotSet::with_seed(from.seed());
 
@@ -49,8 +47,6 @@ impl<S: DotStore> Entries<S> {
             let (dot, entry) = read_entry::<S>(from)?;
             entries.put(dot, entry, from.seed());
             dots.insert(dot);
-            #[cfg(test)]
-            crate::short_paths::ShortPath::Read.count();
         }
         Some((entries, dots))
     }
@@ -60,6 +56,9 @@ impl<S: DotStore> Entries<S> {
 /// general path or are not canonical.
 #[inline]
 pub(super) fn read_entry<S: DotStore>(from: &mut Decoder<'_>) -> Option<(Dot, S::Entry)> {
+    #[cfg(test)]
+    crate::short_paths::ShortPath::Read.is_open().then_some(())?;
+
     // Read from a copy of the decoder, which replaces `from` only on success.
     let mut ahead = from.fork();
     ahead.kind().ok().filter(|kind| *kind == S::KIND)?;
@@ -69,6 +68,8 @@ pub(super) fn read_entry<S: DotStore>(from: &mut Decoder<'_>) -> Option<(Dot, S:
     let entry = ahead.checking(true, |ahead| ahead.inside(S::decode_one))?;
     ahead.is_single = false;
 
+    #[cfg(test)]
+    crate::short_paths::ShortPath::Read.count();
     *from = ahead;
     Some(entry)
 }
