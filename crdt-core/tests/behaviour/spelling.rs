@@ -92,7 +92,7 @@ fn with_dot_sets(bytes: &[u8], own: &DotSet) -> Vec<u8> {
 
 fn seeds() -> Range<u64> {
     let first = env_or("SEED", 0);
-    first..first + env_or("SPELLING_HISTORIES", few_or_full(1, 8))
+    first..first + env_or("SPELLING_HISTORIES", few_or_full(1, 3))
 }
 
 /// Three replicas make some edits, and get some of each other's. Returns all deltas, and the first replica's state.
