@@ -10,6 +10,9 @@ use crdt_core::{ReplicaId, Value};
 /// The most dots, timestamps or values that a column is taken to have.
 const COUNT_MAX: usize = 12;
 
+/// The most positions that are tried in one buffer. With all of them, the time grows with the square of its length.
+const POSITIONS_MAX: usize = 256;
+
 /// The rule that made a variant.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Rule {
@@ -57,7 +60,8 @@ impl<'b> Buffer<'b> {
             visit(Rule::UnsortedIds, &[&bytes[..2], &bytes[18..34], &bytes[2..18], &bytes[34..]].concat());
         }
 
-        for at in (0..2).chain(self.body..bytes.len()) {
+        let stride = bytes.len().div_ceil(POSITIONS_MAX);
+        for at in (0..2).chain((self.body..bytes.len()).step_by(stride)) {
             let mut replace = |rule, end: usize, new: &[u8]| visit(rule, &[&bytes[..at], new, &bytes[end..]].concat());
             self.change_bytes(at, &mut replace);
             for count in 1..=COUNT_MAX {
