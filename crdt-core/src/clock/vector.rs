@@ -6,7 +6,7 @@ use core::hash::{Hash, Hasher};
 
 use crate::clock::dot::COUNTER_MAX;
 use crate::clock::writer::Author;
-use crate::collections::ordered::{At, Chunk, Ordered};
+use crate::collections::ordered::{At, Chunk, Ordered, SCANNED_MAX};
 use crate::collections::sort::Sort as _;
 use crate::{Merge, ReplicaId};
 
@@ -65,10 +65,7 @@ impl VersionVector {
     /// Where the entry of a replica lies, or would go.
     #[inline]
     fn position(&self, replica: ReplicaId) -> At {
-        match self.entries.get(self.recent) {
-            Some((found, _)) if *found == replica => self.recent,
-            _ => self.entries.find(|entry| key(entry) < replica.number()),
-        }
+        self.entries.find_key(replica.number(), self.recent, key)
     }
 
     /// Counts one more event of an author. For a [`Writer`](crate::Writer) it returns the delta, which is a version with
@@ -97,9 +94,18 @@ impl VersionVector {
     }
 
     fn count_one(&mut self, replica: ReplicaId) -> u64 {
-        let count = self.get(replica) + 1;
-        self.raise(replica, count);
-        count
+        self.recent = self.position(replica);
+        match self.entries.get_mut(self.recent) {
+            Some((found, count)) if *found == replica => {
+                assert_countable(*count + 1);
+                *count += 1;
+                *count
+            }
+            _ => {
+                self.entries.insert(self.recent, (replica, 1));
+                1
+            }
+        }
     }
 
     /// Makes a version with one entry, whose count is above 0.
@@ -172,12 +178,12 @@ impl VersionVector {
     }
 
     /// Whether this version has seen all that the other has. It walks both side by side, and searches only to get past
-    /// replicas that the other lacks.
+    /// many replicas that the other lacks.
     fn covers(&self, other: &Self) -> bool {
         let mut mine = self.entries.iter();
         other.entries.iter().all(|theirs| {
-            let mut found = mine.next();
-            if found.is_some_and(|entry| key(entry) < key(theirs)) {
+            let mut found = mine.by_ref().take(SCANNED_MAX).find(|entry| key(entry) >= key(theirs));
+            if found.is_none() {
                 mine = self.entries.iter_from(self.entries.find(|entry| key(entry) < key(theirs)));
                 found = mine.next();
             }

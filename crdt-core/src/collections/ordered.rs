@@ -11,6 +11,9 @@ use core::{fmt, slice};
 /// How many bytes a chunk takes at most, but for a few large items: moving half of it takes about 100 ns.
 const CHUNK_BYTES: usize = 16 * 1024;
 
+/// Looking at so many items in turn is faster than a binary search.
+pub(crate) const SCANNED_MAX: usize = 8;
+
 /// Items in ascending order. Their owner compares them; this type keeps them where they were put.
 ///
 /// One item needs no allocation. Many lie in chunks of bounded size, so an item in the middle is put in or taken out at
@@ -84,6 +87,7 @@ impl<T> Ordered<T> {
     }
 
     /// All items, if they lie in one chunk.
+    #[inline]
     pub(crate) fn as_slice(&self) -> Option<&[T]> {
         self.before.is_none().then(|| self.last.as_slice())
     }
@@ -160,6 +164,19 @@ impl<T> Ordered<T> {
     pub(crate) fn find(&self, is_before: impl Fn(&T) -> bool) -> At {
         let chunk = self.before().partition_point(|chunk| chunk.last().is_some_and(&is_before));
         At { chunk, item: self.chunk(chunk).partition_point(is_before) }
+    }
+
+    /// An item with this key, or where it would go. In a long list, the place `recent` is tried first. It need not be valid.
+    #[inline]
+    pub(crate) fn find_key<K: Ord>(&self, wanted: K, recent: At, key: impl Fn(&T) -> K) -> At {
+        match self.as_slice() {
+            // Counting takes no branch that depends on the keys.
+            Some(items) if items.len() <= SCANNED_MAX => {
+                At { chunk: 0, item: items.iter().filter(|item| key(item) < wanted).count() }
+            }
+            _ if self.get(recent).is_some_and(|item| key(item) == wanted) => recent,
+            _ => self.find(|item| key(item) < wanted),
+        }
     }
 
     /// The item with this number, or where it would go. The last one is found at once, and so is any in a chunk of which

@@ -2,11 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{At, Chunk, Ordered};
+use super::{At, Chunk, Ordered, SCANNED_MAX};
 use crate::collections::small::SmallVec;
-
-/// After so many items in a row that the other list lacks, a search is faster than walking on.
-const SKIPPED_MAX: usize = 8;
 
 /// Inserting one item takes about as long as copying so many.
 const COPIES_PER_INSERT: usize = 32;
@@ -66,7 +63,7 @@ impl<T> Ordered<T> {
                         at.item += 1;
                     } else if key(item) > key(next) {
                         unmatched.push(next);
-                    } else if skipped < SKIPPED_MAX {
+                    } else if skipped < SCANNED_MAX {
                         skipped += 1;
                         at.item += 1;
                         continue;
@@ -94,7 +91,7 @@ impl<T> Ordered<T> {
         T: Clone,
     {
         // The build for browsers saves the code of the second way.
-        if cfg!(crdt_small) || new.len() <= 1 + self.len() / COPIES_PER_INSERT {
+        if cfg!(crdt_small) || new.len() <= self.len() / COPIES_PER_INSERT {
             for item in new {
                 self.insert(self.find(|other| key(other) < key(item)), T::clone(item));
             }

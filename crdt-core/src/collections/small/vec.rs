@@ -28,9 +28,7 @@ impl<T, const N: usize> OneOrMore<T, N> {
     }
 
     pub fn with_capacity(capacity: usize) -> Self {
-        let mut row = Self::new();
-        row.reserve(capacity);
-        row
+        More(Vec::with_capacity(if capacity > 1 { capacity } else { 0 }))
     }
 
     pub fn as_slice(&self) -> &[T] {

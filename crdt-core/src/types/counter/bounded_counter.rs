@@ -12,6 +12,7 @@ mod reclaim;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::borrow::Borrow;
 
 use super::totals::{Part, Row, Total, Totals, is_totals, read_part};
 use crate::clock::dot::Dot;
@@ -178,10 +179,10 @@ impl Total for Rights {
         28 * self.transfer_count()
     }
 
-    fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
-        to.unsigned(totals.len(), |at| totals[at].minted);
-        to.unsigned(totals.len(), |at| totals[at].spent);
-        for rights in totals {
+    fn write_column(rows: &[impl Borrow<Row<Self>>], to: &mut Encoder<'_>) {
+        to.unsigned(rows.len(), |at| rows[at].borrow().total.minted);
+        to.unsigned(rows.len(), |at| rows[at].borrow().total.spent);
+        for Row { total: rights, .. } in rows.iter().map(Borrow::borrow) {
             to.varint(rights.transfer_count() as u64);
             for (part, amount) in rights.transfers() {
                 let (Part::Granted(replica) | Part::Reclaimed(replica)) = part else { continue };

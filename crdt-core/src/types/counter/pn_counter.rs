@@ -1,5 +1,7 @@
 //! The counter that goes up and down.
 
+use core::borrow::Borrow;
+
 use super::totals::{Part, Row, Total, Totals, is_totals, read_part};
 use crate::clock::dot_set::DotSet;
 use crate::clock::writer::Author;
@@ -89,9 +91,9 @@ impl Total for UpDown {
         Self { up: self.up.saturating_sub(before(Part::Up)), down: self.down.saturating_sub(before(Part::Down)) }
     }
 
-    fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
-        to.unsigned(totals.len(), |at| totals[at].up);
-        to.unsigned(totals.len(), |at| totals[at].down);
+    fn write_column(rows: &[impl Borrow<Row<Self>>], to: &mut Encoder<'_>) {
+        to.unsigned(rows.len(), |at| rows[at].borrow().total.up);
+        to.unsigned(rows.len(), |at| rows[at].borrow().total.down);
     }
 
     fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError> {

@@ -6,6 +6,7 @@ mod bytes;
 mod parts;
 
 use alloc::boxed::Box;
+use core::borrow::Borrow;
 
 use crate::ReplicaId;
 use crate::clock::dot::{Dot, DotRun};
@@ -56,7 +57,7 @@ pub(super) trait Total: Clone + PartialEq + Default {
         0
     }
 
-    fn write_column(totals: &[&Self], to: &mut Encoder<'_>);
+    fn write_column(rows: &[impl Borrow<Row<Self>>], to: &mut Encoder<'_>);
 
     /// Reads what `write_column` wrote, into rows whose totals are empty.
     fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError>;
@@ -91,8 +92,8 @@ impl Total for u64 {
         self.saturating_sub(before(Part::Up))
     }
 
-    fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
-        to.unsigned(totals.len(), |at| *totals[at]);
+    fn write_column(rows: &[impl Borrow<Row<Self>>], to: &mut Encoder<'_>) {
+        to.unsigned(rows.len(), |at| rows[at].borrow().total);
     }
 
     fn read_column(rows: &mut [Row<Self>], from: &mut Decoder<'_>) -> Result<(), DecodeError> {
@@ -226,44 +227,38 @@ impl<T: Total> Totals<T> {
         if self.rows.last().is_some_and(|last| last.key() == (replica, 0)) {
             return (self.rows.last_mut().expect("it was just read"), &mut self.sum);
         }
+        // Mostly the same replica counts again.
+        if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
+            return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
+        }
         self.find_alone(replica)
     }
 
     #[inline(never)]
     fn find_alone(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
-        // Mostly the same replica counts again.
-        if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
-            return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
+        self.recent = self.rows.find_key(replica.number(), self.recent, Row::key_alone);
+        // A row without a dot is the only one of its replica.
+        if self.rows.get(self.recent).is_none_or(|row| row.key() != (replica, 0)) {
+            self.make_alone(replica);
         }
-
-        let find = |rows: &Ordered<Row<T>>| rows.find(|row| row.key_alone() < replica.number());
-        let mut at = find(&self.rows);
-        match self.rows.get(at).filter(|row| row.replica == replica) {
-            // A row without a dot is the only one of its replica.
-            Some(row) if !row.has_dot() => {}
-            Some(_) => {
-                self.drop_dots_of(replica);
-                at = find(&self.rows);
-            }
-            // An empty total leaves the sum as it is.
-            None => {
-                self.rows.insert(at, Row { replica, counter: 0, total: T::default() });
-                at = find(&self.rows);
-            }
-        }
-
-        self.recent = at;
-        (self.rows.get_mut(at).expect("the row is there now"), &mut self.sum)
+        (self.rows.get_mut(self.recent).expect("the row is there now"), &mut self.sum)
     }
 
-    /// Replaces the rows of a replica by one that stands alone.
-    #[cold]
-    fn drop_dots_of(&mut self, replica: ReplicaId) {
-        let total = self.of(replica);
-        for dot in self.dots_of(replica) {
-            self.prune(dot);
+    /// Gives a replica one row without a dot, in place of those that it has. `recent` is the place of one of those, or
+    /// where they would be, and is that of the new row afterwards.
+    #[inline(never)]
+    fn make_alone(&mut self, replica: ReplicaId) {
+        if self.rows.get(self.recent).is_some_and(|row| row.replica == replica) {
+            let total = self.of(replica);
+            for dot in self.dots_of(replica) {
+                self.prune(dot);
+            }
+            self.insert(Row { replica, counter: 0, total });
+        } else {
+            // An empty total leaves the sum as it is.
+            self.rows.insert(self.recent, Row { replica, counter: 0, total: T::default() });
         }
-        self.insert(Row { replica, counter: 0, total });
+        self.recent = self.rows.find_key(replica.number(), self.recent, Row::key_alone);
     }
 
     fn insert(&mut self, row: Row<T>) {
@@ -348,7 +343,12 @@ impl<T: Total> Totals<T> {
         if let Some(delta) = other.rows.only() {
             return self.join_alone(delta);
         }
+        self.merge_rows(other)
+    }
 
+    /// Does the work of `merge` for any number of rows.
+    #[inline(never)]
+    fn merge_rows(&mut self, other: &Self) -> bool {
         if self.is_empty() && !other.rows.iter().any(Row::has_dot) {
             *self = other.clone();
             return self.rows.iter().any(|row| row.total != T::default());
@@ -379,8 +379,9 @@ impl<T: Total> Totals<T> {
         grew
     }
 
+    #[inline]
     fn join_alone(&mut self, row: &Row<T>) -> bool {
-        let (mine, sum) = self.alone_mut(row.replica);
+        let (mine, sum) = self.find_alone(row.replica);
         join(mine, sum, &row.total)
     }
 

@@ -34,8 +34,8 @@ impl<T: Total> Totals<T> {
     {
         let dots_of = |store: &'s Self| store.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter));
         to.dots(stores.clone().map(dots_of), ENTRIES_PER_BYTE);
-        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).collect();
-        T::write_column(&totals, to);
+        let rows: Vec<&Row<T>> = stores.through(|store| store.rows.iter()).collect();
+        T::write_column(&rows, to);
     }
 
     /// Decodes `count` stores that [`encode_many`](Self::encode_many) wrote.
@@ -78,8 +78,10 @@ impl<T: Total> Totals<T> {
                 return to.byte(0);
             }
             to.byte(kind.code());
-            let totals: SmallVec<&T, 4> = self.rows.iter().map(|row| &row.total).collect();
-            T::write_column(&totals, to);
+            match self.rows.as_slice() {
+                Some(rows) => T::write_column(rows, to),
+                None => T::write_column(&Vec::from_iter(self.rows.iter()), to),
+            }
         })
     }
 
