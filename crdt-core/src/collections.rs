@@ -4,6 +4,7 @@ pub(crate) mod align;
 pub(crate) mod hash;
 pub(crate) mod keyed;
 pub(crate) mod nested;
+pub(crate) mod order;
 pub(crate) mod ordered;
 pub(crate) mod runs;
 pub(crate) mod slab;

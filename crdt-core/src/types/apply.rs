@@ -209,7 +209,7 @@ impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
         match (at.path, at.op) {
-            ([Step::Key(key), ..], _) => return in_value(&mut edit.values(element(key)?), at),
+            ([Step::Key(key), ..], _) => return in_value(&mut edit.list(element(key)?), at),
             ([], Op::Insert(key)) => _ = edit.insert(element::<K>(key)?),
             ([], Op::Rows(.., rows)) => return edit.insert_rows(rows, at.times),
             ([], Op::Remove(Step::Key(key))) => _ = edit.remove(element::<K>(key)?),

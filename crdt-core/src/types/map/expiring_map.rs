@@ -165,15 +165,25 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         self.values.len()
     }
 
-    /// Iterates over the keys that have not expired and their values, ordered by key. Sorts first.
+    /// Iterates over the keys that have not expired and their values, ordered by key. The first call after a key
+    /// has come or gone sorts them.
     pub fn iter(&self, now: Timestamp) -> impl Iterator<Item = (&K, &V)> {
-        let unexpired = self.values.iter().filter(move |(_, dated)| now.ms() < dated.deadline_ms());
-        unexpired.map(|(key, dated)| (key, &dated.value))
+        self.values.iter().filter_map(move |(key, dated)| Some((key, dated.value_at(now)?)))
     }
 
-    /// Iterates over the keys that have not expired, in ascending order. Sorts first.
+    /// Iterates over the keys that have not expired, in ascending order.
     pub fn keys(&self, now: Timestamp) -> impl Iterator<Item = &K> {
         self.iter(now).map(|(key, _)| key)
+    }
+
+    /// Iterates over the values that have not expired, in the order of their keys.
+    pub fn values(&self, now: Timestamp) -> impl Iterator<Item = &V> {
+        self.iter(now).map(|(_, value)| value)
+    }
+
+    /// Like [`iter`](Self::iter), without sorting. Equal replicas may differ in the order, so nothing may depend on it.
+    pub fn iter_unordered(&self, now: Timestamp) -> impl Iterator<Item = (&K, &V)> {
+        self.values.iter_unordered().filter_map(move |(key, dated)| Some((key, dated.value_at(now)?)))
     }
 
     /// Returns the stored key and its value, unless the key is missing or its deadline is at or before `now`.
@@ -230,6 +240,13 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
             self.by_deadline.remove(&(before, slot));
             self.by_deadline.extend(after.map(|after| (after, slot)));
         }
+    }
+}
+
+impl<V: Removable> Dated<V> {
+    /// Returns the value, unless it has expired.
+    fn value_at(&self, now: Timestamp) -> Option<&V> {
+        (now.ms() < self.deadline_ms()).then_some(&self.value)
     }
 }
 
@@ -305,6 +322,15 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         self.retire_expired(now, usize::MAX)
     }
 
+    /// Removes the keys for which `keeps` returns false. It is asked in ascending order, about the unexpired ones.
+    pub fn retain(&mut self, now: Timestamp, mut keeps: impl FnMut(&K, &V) -> bool) {
+        let unwanted =
+            Vec::from_iter(self.iter(now).filter(|(key, value)| !keeps(key, value)).map(|(key, _)| key.clone()));
+        for key in unwanted {
+            self.remove(&key);
+        }
+    }
+
     /// Removes all keys that this replica has seen. Returns how many entries that removed.
     pub fn clear(&mut self) -> usize {
         self.retire_all()
@@ -318,6 +344,33 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         Q: Eq + Hash + ?Sized,
     {
         self.view()?.get(key, now)
+    }
+
+    /// Iterates in ascending order over the keys that have not expired, and their current values.
+    pub fn iter(&self, now: Timestamp) -> impl Iterator<Item = (&K, &V)> {
+        self.view().into_iter().flat_map(move |map| map.iter(now))
+    }
+
+    /// Iterates in ascending order over the keys that have not expired.
+    pub fn keys(&self, now: Timestamp) -> impl Iterator<Item = &K> {
+        self.iter(now).map(|(key, _)| key)
+    }
+
+    /// Iterates over the current values that have not expired, in the order of their keys.
+    pub fn values(&self, now: Timestamp) -> impl Iterator<Item = &V> {
+        self.iter(now).map(|(_, value)| value)
+    }
+
+    /// Returns the number of keys that have not expired.
+    #[must_use]
+    pub fn len(&self, now: Timestamp) -> usize {
+        self.view().map_or(0, |map| map.len(now))
+    }
+
+    /// Returns whether there is no key that has not expired.
+    #[must_use]
+    pub fn is_empty(&self, now: Timestamp) -> bool {
+        self.view().is_none_or(|map| map.is_empty(now))
     }
 
     /// Returns a cursor for all entries under a key, with their deadlines.

@@ -18,6 +18,7 @@ use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::DotStore;
 use crate::types::counter::{BoundedCounter, Rights};
+use crate::types::iter::iterable_map;
 use crate::types::twins::Twins;
 use crate::value::{Element, IntoElement};
 use crate::{Edit, Timestamp};
@@ -52,9 +53,9 @@ use crate::{Edit, Timestamp};
 /// assert!(a.try_edit(&mut north, |stock| stock.at("tea").spend(3)).is_ok());
 /// ```
 ///
-/// **Cost.** Looking up a key takes O(1). Iteration goes by key and sorts first. A merge takes time in the number of
-/// entries that differ, nested ones included. Stored: each key once, and 4 bytes per entry and level for the index.
-/// Encoded: each key once, and the values in columns.
+/// **Cost.** Looking up a key takes O(1). Iteration goes by key, and sorts once after a key has come or gone. A merge
+/// takes time in the number of entries that differ, nested ones included. Stored: each key once, and 4 bytes per entry
+/// and level for the index. Encoded: each key once, and the values in columns.
 ///
 /// **Source.** The map into a lattice of Baquero, Almeida, Cunha and Ferreira, *Composition in State-based Replicated
 /// Data Types* (2017), made of dots as in Almeida et al. 2018, section 7.3.
@@ -99,14 +100,9 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         self.values.is_empty()
     }
 
-    /// Iterates over keys and values, ordered by key. Sorts first.
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&K, &V)> {
-        self.values.sorted().into_iter()
-    }
-
-    /// Iterates over the keys in ascending order. Sorts first.
-    pub fn keys(&self) -> impl ExactSizeIterator<Item = &K> {
-        self.iter().map(|(key, _)| key)
+    #[inline]
+    fn shown_at(&self, slot: SlotId) -> Option<(&K, &V)> {
+        Some(self.values.at(slot))
     }
 
     /// Makes a map of `len` pairs. Returns `None` if a key is there twice.
@@ -153,6 +149,8 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         }
     }
 }
+
+iterable_map!(<'a, K: Element, V: DotStore> GMap<K, V> => (K, &'a V), values);
 
 impl<K: Element, V: DotStore> Edit<'_, GMap<K, V>> {
     /// Returns a cursor to edit the value under a key. If the key is missing, the first edit of its value adds it.

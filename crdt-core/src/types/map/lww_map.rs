@@ -19,6 +19,7 @@ use crate::data::change::{Observed, Path, Step};
 use crate::state::query::{Hidden, Undoing};
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
+use crate::types::iter::iterable_map;
 use crate::types::siblings;
 use crate::value::{Element, IntoElement};
 use crate::{Edit, Timestamp};
@@ -49,9 +50,9 @@ use crate::{Edit, Timestamp};
 /// assert_eq!((a.get("radio"), b.get("radio")), (None, None));
 /// ```
 ///
-/// **Cost.** Looking up, inserting and removing take O(1). Iteration goes by key and sorts first. Stored for each key,
-/// removed keys included: the last write, with a timestamp of 8 bytes, and writes concurrent with it until a later
-/// write replaces them. Sent: the key, the value, a timestamp and a dot.
+/// **Cost.** Looking up, inserting and removing take O(1). Iteration goes by key, steps over removed keys, and sorts
+/// once after a key has come. Stored for each key, removed keys included: the last write, with a timestamp of 8 bytes,
+/// and writes concurrent with it until a later write replaces them. Sent: the key, the value, a timestamp and a dot.
 ///
 /// **Source.** That of [`LwwRegister`](crate::LwwRegister), for each key.
 ///
@@ -146,11 +147,13 @@ impl<K: Element, T: Element> LwwMap<K, T> {
         self.len() == 0
     }
 
-    /// Iterates over keys and values, ordered by key. Sorts first.
-    pub fn iter(&self) -> impl Iterator<Item = (&K, &T)> {
-        self.writes.sorted().into_iter().filter_map(|(key, writes)| Some((key, value(writes)?)))
+    fn shown_at(&self, slot: SlotId) -> Option<(&K, &T)> {
+        let (key, writes) = self.writes.at(slot);
+        Some((key, value(writes)?))
     }
 }
+
+iterable_map!(<'a, K: Element, T: Element> LwwMap<K, T> => (K, &'a T), writes);
 
 impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
     /// Writes a value under a key. It replaces all writes to this key that this replica has seen. Take `stamp` from a
@@ -162,6 +165,25 @@ impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
     /// Removes a key. This competes with concurrent writes by its timestamp, even if the key has no value here.
     pub fn remove(&mut self, stamp: Timestamp, key: impl IntoElement<K>) {
         self.write(stamp, key.into_element(), None);
+    }
+
+    /// Removes the keys for which `keeps` returns false. It is asked in ascending order.
+    pub fn retain(&mut self, stamp: Timestamp, mut keeps: impl FnMut(&K, &T) -> bool) {
+        let unwanted =
+            Vec::from_iter(self.iter().filter(|(key, value)| !keeps(key, value)).map(|(key, _)| key.clone()));
+        for key in unwanted {
+            self.remove(stamp, key);
+        }
+    }
+
+    /// Returns the current value under a key.
+    #[must_use]
+    pub fn get<Q>(&self, key: &Q) -> Option<&T>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.view()?.get(key)
     }
 
     fn write(&mut self, stamp: Timestamp, key: K, value: Option<T>) {
@@ -358,7 +380,7 @@ impl<K: Element, T: Element> Removable for LwwMap<K, T> {}
 /// Maps are equal if they have equal values under equal keys.
 impl<K: Element, T: Element> PartialEq for LwwMap<K, T> {
     fn eq(&self, other: &Self) -> bool {
-        self.iter().eq(other.iter())
+        self.len() == other.len() && self.iter_unordered().all(|(key, value)| other.get(key) == Some(value))
     }
 }
 

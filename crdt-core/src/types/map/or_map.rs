@@ -17,6 +17,7 @@ use crate::Edit;
 use crate::collections::slab::SlotId;
 use crate::state::edit::dots_of;
 use crate::state::store::{DotStore, Removable};
+use crate::types::iter::iterable_map;
 use crate::value::{Element, IntoElement};
 
 /// A map whose values are data types, such as structs, texts, counters or other maps.
@@ -61,9 +62,10 @@ use crate::value::{Element, IntoElement};
 /// assert_eq!(a.stock().get("nails").map(Counter::value), Some(2));    // neither 7 nor removed
 /// ```
 ///
-/// **Cost.** Looking up a key takes O(1). Iteration goes by key and sorts first. Removing a key takes time in the
-/// number of entries under it, a merge in the number of entries that differ, nested ones included. Stored: each key
-/// once, and 8 bytes per entry and level for the index. Encoded: each key once, and the values in columns.
+/// **Cost.** Looking up a key takes O(1). Iteration goes by key, and sorts once after a key has come or gone. Removing
+/// a key takes time in the number of entries under it, a merge in the number of entries that differ, nested ones
+/// included. Stored: each key once, and 8 bytes per entry and level for the index. Encoded: each key once, and the
+/// values in columns.
 ///
 /// The key of a struct, a text or a container also has two flags, one of which each edit under it writes anew. A removal
 /// leaves no tombstone. A hidden edit stays stored until its key is used again, or it is dismissed or erased.
@@ -122,20 +124,15 @@ impl<K: Element, V: Removable> OrMap<K, V> {
         self.len() == 0
     }
 
-    /// Iterates over keys and values, ordered by key. Sorts first.
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&K, &V)> {
-        let mut sorted = self.values.values.sorted();
-        if !self.removed.is_empty() {
-            sorted.retain(|(_, marked)| marked.shown().is_some());
-        }
-        sorted.into_iter().map(|(key, marked)| (key, &marked.value))
-    }
-
-    /// Iterates over the keys in ascending order. Sorts first.
-    pub fn keys(&self) -> impl ExactSizeIterator<Item = &K> {
-        self.iter().map(|(key, _)| key)
+    #[inline]
+    fn shown_at(&self, slot: SlotId) -> Option<(&K, &V)> {
+        let (key, marked) = self.values.values.at(slot);
+        // Mostly no key is a removed one, and the marks need not be read.
+        Some((key, if self.removed.is_empty() { &marked.value } else { marked.shown()? }))
     }
 }
+
+iterable_map!(<'a, K: Element, V: Removable> OrMap<K, V> => (K, &'a V), values.values);
 
 impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
     /// Returns a cursor to edit the value under a key. If the key is missing, it is created with an empty struct, text or
@@ -183,6 +180,15 @@ impl<K: Element, V: Removable> Edit<'_, OrMap<K, V>> {
         self.retire_runs(&dots)
     }
 
+    /// Removes the keys for which `keeps` returns false. It is asked in ascending order.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&K, &V) -> bool) {
+        let unwanted =
+            Vec::from_iter(self.iter().filter(|(key, value)| !keeps(key, value)).map(|(key, _)| key.clone()));
+        for key in unwanted {
+            self.remove(&key);
+        }
+    }
+
     /// Removes all keys that this replica has seen. Returns how many entries that removed.
     pub fn clear(&mut self) -> usize {
         let key_in = |map: &OrMap<K, V>, slot: &SlotId| map.values.values.at(*slot).0.clone();
@@ -224,9 +230,7 @@ impl<K: Element, V: Removable> Removable for OrMap<K, V> {}
 /// Maps are equal if they have equal values under equal keys.
 impl<K: Element, V: Removable + PartialEq> PartialEq for OrMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        let mut stored = self.values.values.slots();
-        self.len() == other.len()
-            && stored.all(|(_, (key, marked))| marked.shown().is_none_or(|value| other.get(key) == Some(value)))
+        self.len() == other.len() && self.iter_unordered().all(|(key, value)| other.get(key) == Some(value))
     }
 }
 

@@ -20,6 +20,7 @@ use crate::state::patch::Written;
 use crate::state::query::Undoing;
 use crate::state::rows::{RowReader, Rows, Times};
 use crate::state::store::{DotStore, Removable};
+use crate::types::iter::iterable_map;
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
 use crate::value::{Element, IntoElement};
@@ -105,14 +106,10 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
         self.len() == 0
     }
 
-    /// Iterates over keys and values, ordered by key. A value is None if nothing is in it. Sorts first.
-    pub fn iter(&self) -> impl Iterator<Item = (&K, Option<&V>)> {
-        self.keys.iter().filter_map(|(key, values)| Some((key, values.value()?.get(&()))))
-    }
-
-    /// Iterates over the keys in ascending order. Sorts first.
-    pub fn keys(&self) -> impl Iterator<Item = &K> {
-        self.iter().map(|(key, _)| key)
+    /// The value is None if nothing is in it.
+    fn shown_at(&self, slot: SlotId) -> Option<(&K, Option<&V>)> {
+        let (key, values) = self.keys.values.at(slot);
+        Some((key, values.value()?.get(&())))
     }
 
     /// Makes a map of these keys, and builds its indexes of the vacant and the unswept ones.
@@ -140,13 +137,15 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
     }
 }
 
+iterable_map!(<'a, K: Element, V: Removable> WholeMap<K, V> => (K, Option<&'a V>), keys.values);
+
 impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     /// Puts a new, empty value under a key, in place of the one that is there. Returns a cursor to fill it.
     pub fn insert(&mut self, key: impl IntoElement<K>) -> V::Cursor<'_> {
         let key = key.into_element();
         self.sweep(WholeMap::add_remains);
         self.retire_unfit(|| Some(crate::data::change::Step::Key(key.to_value())), false);
-        let name = self.values(key.clone()).overwrite_value();
+        let name = self.list(key.clone()).overwrite_value();
         self.value(key, name)
     }
 
@@ -164,9 +163,18 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         if is_there {
             self.sweep(WholeMap::add_remains);
             self.retire_unfit(|| Some(crate::data::change::Step::Key(key.to_value())), false);
-            self.values(key).remove(..);
+            self.list(key).remove(..);
         }
         is_there
+    }
+
+    /// Removes the keys for which `keeps` returns false. It is asked in ascending order.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&K, Option<&V>) -> bool) {
+        let unwanted =
+            Vec::from_iter(self.iter().filter(|(key, value)| !keeps(key, *value)).map(|(key, _)| key.clone()));
+        for key in unwanted {
+            self.remove(key);
+        }
     }
 
     /// Removes all keys that this replica has seen.
@@ -174,7 +182,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         self.sweep(WholeMap::add_remains);
         self.retire_unfit(|| None, false);
         for key in self.view().map_or_default(|map| map.keys().cloned().collect::<Vec<_>>()) {
-            self.values(key).remove(..);
+            self.list(key).remove(..);
         }
     }
 
@@ -185,7 +193,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         self.add_keys(rows, times)
     }
 
-    pub(crate) fn values(&mut self, key: K) -> Edit<'_, List<V>> {
+    pub(crate) fn list(&mut self, key: K) -> Edit<'_, List<V>> {
         self.inside(key, |map, key| map.keys.get(key), |key, entry| (key.clone(), entry))
     }
 
@@ -345,7 +353,7 @@ impl<K: Element, V: Removable> Removable for WholeMap<K, V> {}
 /// Maps are equal if they have equal values under equal keys.
 impl<K: Element, V: Removable + PartialEq> PartialEq for WholeMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.iter().eq(other.iter())
+        self.len() == other.len() && self.iter_unordered().all(|(key, value)| other.get(key) == Some(value))
     }
 }
 

@@ -16,6 +16,7 @@ use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::bytes::{Form, check_table, read, write};
 use crate::state::store::DotStore;
+use crate::types::iter::iterable;
 use crate::value::{Element, IntoElement};
 use crate::{Edit, Merge};
 
@@ -38,8 +39,8 @@ use crate::{Edit, Merge};
 /// ```
 ///
 /// **Cost.** Inserting and looking up take O(1), a merge takes time in the number of the other set's elements.
-/// Iteration sorts first. Stored and sent: alone only the elements; in a [`Causal`](crate::Causal) also the dots of
-/// their inserts.
+/// Iteration sorts once after each change. Stored and sent: alone only the elements; in a [`Causal`](crate::Causal)
+/// also the dots of their inserts.
 ///
 /// **Source.** Shapiro et al. 2011, section 3.3.1.
 ///
@@ -79,9 +80,9 @@ impl<T: Element> GSet<T> {
         self.elements.is_empty()
     }
 
-    /// Iterates over the elements in ascending order. Sorts first.
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = &T> {
-        self.elements.sorted().into_iter().map(|(element, _)| element)
+    #[inline]
+    fn shown_at(&self, slot: SlotId) -> Option<&T> {
+        Some(self.elements.key(slot))
     }
 
     /// Inserts an element into a set outside a [`Causal`](crate::Causal). Returns the delta to send: a set with only
@@ -125,6 +126,8 @@ impl<T: Element> GSet<T> {
     }
 }
 
+iterable!(<'a, T: Element> GSet<T> => &'a T, elements);
+
 impl<T: Element> Merge<&GSet<T>> for GSet<T> {
     fn merge(&mut self, other: &Self) -> bool {
         let before = self.len();
@@ -147,11 +150,21 @@ impl<T: Element> Edit<'_, GSet<T>> {
     /// Inserts an element. Returns false, and writes nothing, if it was in the set already.
     pub fn insert(&mut self, element: impl IntoElement<T>) -> bool {
         let element = element.into_element();
-        let new = !self.view().is_some_and(|set| set.contains(&element));
+        let new = !self.contains(&element);
         if new {
             self.put(element);
         }
         new
+    }
+
+    /// Returns whether the element is in the set now.
+    #[must_use]
+    pub fn contains<Q>(&self, element: &Q) -> bool
+    where
+        T: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.view().is_some_and(|set| set.contains(element))
     }
 }
 

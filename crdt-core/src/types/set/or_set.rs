@@ -19,6 +19,7 @@ use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Undoing;
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
+use crate::types::iter::iterable;
 use crate::value::{Element, IntoElement};
 
 /// A set in which insert wins over a concurrent remove (the observed-remove set).
@@ -48,9 +49,9 @@ use crate::value::{Element, IntoElement};
 /// assert!(a.contains("draft") && b.contains("draft"));
 /// ```
 ///
-/// **Cost.** Inserting, removing and looking up take O(1). Iteration is in ascending order and sorts first. Stored: the
-/// element, and 24 bytes for each insert that no later insert has replaced; for a `u64` about 60 bytes in all. Sent:
-/// the element and its dot. Encoded: the element and between half a bit and half a byte.
+/// **Cost.** Inserting, removing and looking up take O(1). Iteration is in ascending order, and sorts once after
+/// each change. Stored: the element, and 24 bytes for each insert that no later insert has replaced; for a `u64` about
+/// 60 bytes in all. Sent: the element and its dot. Encoded: the element and between half a bit and half a byte.
 ///
 /// **Source.** Shapiro et al. 2011, section 3.3.5, without tombstones as in Bieniusa et al., *An optimized
 /// conflict-free replicated set*, 2012, and Almeida et al. 2018, section 7.3.2.
@@ -141,9 +142,9 @@ impl<T: Element> OrSet<T> {
         self.elements.is_empty()
     }
 
-    /// Iterates over the elements in ascending order. Sorts first.
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = &T> {
-        self.elements.sorted().into_iter().map(|(element, _)| element)
+    #[inline]
+    fn shown_at(&self, slot: SlotId) -> Option<&T> {
+        Some(self.elements.key(slot))
     }
 
     fn entries(&self) -> Entries<'_, T> {
@@ -174,6 +175,8 @@ impl<T: Element> OrSet<T> {
     }
 }
 
+iterable!(<'a, T: Element> OrSet<T> => &'a T, elements);
+
 impl<T: Element> Edit<'_, OrSet<T>> {
     /// Inserts an element. Returns true if it was missing. This wins over every concurrent removal, even if the element
     /// was in the set already.
@@ -199,6 +202,14 @@ impl<T: Element> Edit<'_, OrSet<T>> {
             self.retire_here(*dot);
         }
         observed.len()
+    }
+
+    /// Removes the elements for which `keeps` returns false. It is asked in ascending order.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&T) -> bool) {
+        let unwanted: Vec<T> = self.iter().filter(|element| !keeps(element)).cloned().collect();
+        for element in &unwanted {
+            self.remove(element);
+        }
     }
 
     /// Removes all elements that this replica has seen. Returns how many inserts that removed.

@@ -18,6 +18,7 @@ use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Undoing;
 use crate::state::store::DotStore;
+use crate::types::iter::iterable;
 use crate::value::{Element, IntoElement};
 
 /// A set in which remove wins over a concurrent insert. Use it for what must not come back by accident, such as access
@@ -80,9 +81,9 @@ impl<T: Element> RwSet<T> {
         self.len() == 0
     }
 
-    /// Iterates over the elements in ascending order. Sorts first.
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.calls.sorted().into_iter().filter(|(_, calls)| is_in(calls)).map(|(element, _)| element)
+    fn shown_at(&self, slot: SlotId) -> Option<&T> {
+        let (element, calls) = self.calls.at(slot);
+        is_in(calls).then_some(element)
     }
 
     fn add_call(&mut self, slot: SlotId, call: (Dot, bool)) -> SlotId {
@@ -103,6 +104,8 @@ impl<T: Element> RwSet<T> {
         entries
     }
 }
+
+iterable!(<'a, T: Element> RwSet<T> => &'a T, calls);
 
 fn is_in(calls: &Ordered<(Dot, bool)>) -> bool {
     calls.last().is_some_and(|(_, insert)| *insert)
@@ -127,6 +130,24 @@ impl<T: Element> Edit<'_, RwSet<T>> {
     /// Removes an element. This wins over every concurrent insert, even if the element is not in the set.
     pub fn remove(&mut self, element: impl IntoElement<T>) {
         self.call(element.into_element(), false);
+    }
+
+    /// Removes the elements for which `keeps` returns false. It is asked in ascending order.
+    pub fn retain(&mut self, mut keeps: impl FnMut(&T) -> bool) {
+        let unwanted: Vec<T> = self.iter().filter(|element| !keeps(element)).cloned().collect();
+        for element in unwanted {
+            self.remove(element);
+        }
+    }
+
+    /// Returns whether the element is in the set now.
+    #[must_use]
+    pub fn contains<Q>(&self, element: &Q) -> bool
+    where
+        T: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.view().is_some_and(|set| set.contains(element))
     }
 
     fn call(&mut self, element: T, insert: bool) {
@@ -277,7 +298,7 @@ impl<T: Element> DotStore for RwSet<T> {
 /// Sets are equal if they have equal elements.
 impl<T: Element> PartialEq for RwSet<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.iter().eq(other.iter())
+        self.len() == other.len() && self.iter_unordered().all(|element| other.contains(element))
     }
 }
 
