@@ -52,5 +52,4 @@ pub use crate::laws::{
     spec::map::{AddWinsMap, BothFields, CreatedKeys},
     spec::register::{EverySibling, LastWriter},
     spec::set::{AddWins, GrowOnly},
-    store::StoreValue,
 };

@@ -87,7 +87,14 @@ impl<R> ById<R> {
 
     #[inline]
     pub(crate) fn get(&self, id: ReplicaId) -> Option<&R> {
-        if self.is_only(id) { Some(&self.rows[0].1) } else { self.position(id).map(|at| &self.rows[at].1) }
+        if let Some((only, row)) = self.only() {
+            return (*only == id).then_some(row);
+        }
+        let (_, row) = match &self.index {
+            None => self.rows.iter().find(|(other, _)| *other == id)?,
+            Some(index) => &self.rows[self.position_in(index, id)?],
+        };
+        Some(row)
     }
 
     #[inline]

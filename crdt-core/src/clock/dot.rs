@@ -130,6 +130,7 @@ pub struct Dot {
 
 impl Dot {
     /// Makes the dot of a replica's event number `counter`. Returns `None` if `counter` is 0 or above [`COUNTER_MAX`].
+    #[inline]
     #[must_use]
     pub const fn new(replica: ReplicaId, counter: u64) -> Option<Self> {
         match NonZeroU64::new(counter) {
@@ -139,12 +140,14 @@ impl Dot {
     }
 
     /// Returns the replica that made the event.
+    #[inline]
     #[must_use]
     pub const fn replica(self) -> ReplicaId {
         self.replica
     }
 
     /// Returns the event's number at its replica, counted from 1.
+    #[inline]
     #[must_use]
     pub const fn counter(self) -> u64 {
         self.counter.get()
@@ -154,12 +157,6 @@ impl Dot {
     #[inline]
     pub(crate) fn known(replica: ReplicaId, counter: u64) -> Self {
         Self::new(replica, counter).expect("counters in runs lie between 1 and the highest")
-    }
-
-    /// The hash that [`dots_digest`](crate::Causal::dots_digest) sums up.
-    #[inline]
-    pub(crate) fn digest(self) -> u64 {
-        DotRun::from(self).digest()
     }
 }
 
@@ -193,12 +190,14 @@ impl DotRun {
     }
 
     /// `len` dots from `first` on; there must be that many.
+    #[inline]
     pub(crate) fn known(first: Dot, len: u64) -> Self {
         debug_assert!(len > 0 && first.counter() + (len - 1) <= COUNTER_MAX);
         Self { first, len }
     }
 
     /// Returns the first dot.
+    #[inline]
     #[must_use]
     pub const fn first(self) -> Dot {
         self.first
@@ -211,6 +210,7 @@ impl DotRun {
     }
 
     /// Returns the number of dots, which is at least 1.
+    #[inline]
     #[must_use]
     #[allow(clippy::len_without_is_empty, reason = "a run is never empty")]
     pub const fn len(self) -> u64 {

@@ -252,6 +252,7 @@ impl DotSet {
     }
 
     /// Returns the highest counter of a replica's dots in the set, or 0 if there are none.
+    #[inline]
     #[must_use]
     pub fn last(&self, replica: ReplicaId) -> u64 {
         self.row(replica).and_then(Runs::last).unwrap_or(0)
@@ -266,6 +267,7 @@ impl DotSet {
 
     /// Returns the run `(replica, first, last)` if the set consists of exactly one, as the dots of a single edit do.
     /// Takes O(1), whereas [`runs`](Self::runs) sorts first.
+    #[inline]
     #[must_use]
     pub fn only_run(&self) -> Option<(ReplicaId, u64, u64)> {
         let mut rows = self.rows();
@@ -275,6 +277,13 @@ impl DotSet {
             return None;
         }
         Some((replica, run.first, run.last))
+    }
+
+    /// Returns the dot of a set that has just one.
+    #[inline]
+    pub(crate) fn only_dot(&self) -> Option<Dot> {
+        let (replica, first, last) = self.only_run()?;
+        (first == last).then(|| Dot::known(replica, first))
     }
 
     /// Iterates over every dot, ordered by replica and then by counter.

@@ -62,8 +62,9 @@ impl Runs {
     }
 
     /// How many counters from 1 on are here without a gap.
+    #[inline]
     pub(crate) fn prefix(&self) -> u64 {
-        match self.0.iter().next() {
+        match self.0.only().or_else(|| self.0.iter().next()) {
             Some(run) if run.first == 1 => run.last,
             _ => 0,
         }

@@ -154,6 +154,13 @@ impl<T: Custom> Element for T {
     }
 }
 
+#[diagnostic::do_not_recommend]
+impl<'a, T: Custom + From<&'a str>> crate::value::IntoElement<T> for &'a str {
+    fn into_element(self) -> T {
+        self.into()
+    }
+}
+
 const READS_AS_ANOTHER: &str = "it reads as another value, as after `skip` or in an untagged enum";
 
 /// The name of the field in which a row has the id of its item.

@@ -20,7 +20,7 @@ use std::string::ToString;
 /// The edits that can be made to a store.
 pub type StoreOp<S> = <<S as Enrolled>::Spec as Specification>::Op;
 /// The value that a reader of a store sees.
-pub type StoreValue<S> = <<S as Enrolled>::Spec as Specification>::Value;
+pub(crate) type StoreValue<S> = <<S as Enrolled>::Spec as Specification>::Value;
 
 /// A [`DotStore`] that can be tested: how to edit and read it, and what its value should be.
 ///

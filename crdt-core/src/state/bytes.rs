@@ -373,12 +373,12 @@ impl<S: DotStore> Causal<S> {
 impl<S: DotStore> Canonical for Delta<S> {
     fn encode(&self) -> Vec<u8> {
         if self.only_adds() {
-            return write(Form::Additions, ids_of(&self.own), |to| self.entries.write(to));
+            return write(Form::Additions, ids_of(&self.own), |to| self.entries.write(to, self.own.seed()));
         }
         write(Form::Delta, ids_of(&self.own).chain(ids_of(&self.retired)), |to| {
             to.dot_set(&self.own);
             to.dot_set(&self.retired);
-            self.entries.write(to);
+            self.entries.write(to, self.own.seed());
         })
     }
 

@@ -17,6 +17,7 @@ use core::ops::Deref;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
+use crate::collections::runs::Runs;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::state::delta::{Delta, Effect};
@@ -499,9 +500,24 @@ impl<S: DotStore> Causal<S> {
     /// Merges a whole state. It does not compare the entries of dots that both have.
     fn merge_state(&mut self, other: &Self) -> bool {
         let gone = self.held.live.retired_by(&other.seen, &other.held.live);
-        // Room is made at once where much comes in; what is new among theirs is a bound for it.
-        let fresh = other.seen.difference(&self.seen).len().min(other.held.len() as u64);
-        if fresh > 64 {
+
+        // Count the dots beyond those seen here, which is a bound for most of the entries that come in.
+        let mut has_news = false;
+        let mut fresh = 0u64;
+        for (replica, theirs) in other.seen.rows() {
+            let mine = self.seen.row(replica);
+            if !mine.is_some_and(|mine| theirs.is_subset(mine)) {
+                has_news = true;
+                let beyond = theirs.last().unwrap_or(0).saturating_sub(mine.and_then(Runs::last).unwrap_or(0));
+                fresh = fresh.saturating_add(beyond);
+            }
+        }
+        if !has_news {
+            return !gone.is_empty() && self.merge_dots(&gone, &DotSet::new(), &DotSet::new());
+        }
+
+        let fresh = fresh.min(other.held.len() as u64);
+        if fresh > 4 {
             self.held.store.reserve(fresh as usize);
         }
         self.held.copy_unseen(&other.held, &self.seen);

@@ -145,8 +145,9 @@ impl<S: DotStore> Delta<S> {
     /// Returns the entries under the given dots, as a delta that creates only the dots of these entries.
     pub fn restrict(&self, dots: &DotSet) -> Self {
         match &self.entries {
-            Entries::Few(row) => {
-                let entries: SmallVec<_, _> = row.iter().filter(|(dot, _)| dots.contains(*dot)).cloned().collect();
+            Entries::Few(_) => {
+                let copy = |found: &DotRun| Some((found.first(), self.entries.get(found.first())?));
+                let entries: SmallVec<_, _> = self.entries.among(dots).iter().filter_map(copy).collect();
                 let own = entries.iter().map(|(dot, _)| *dot).collect();
                 Self { entries: Entries::Few(entries), own, retired: DotSet::new() }
             }
@@ -169,7 +170,7 @@ impl<S: DotStore> Delta<S> {
             before = before.saturating_sub(len);
         }
         let part = self.restrict(&later);
-        self.entries.take_out(&self.entries.among(&later));
+        self.entries.take_out(&self.entries.among(&later), self.own.seed());
         self.own.subtract(&later);
         part
     }
@@ -192,7 +193,7 @@ impl<S: DotStore> Delta<S> {
 
         let mut grew = !gone.is_empty();
         grew |= self.take_in(other);
-        self.entries.take_out(&gone);
+        self.entries.take_out(&gone, self.own.seed());
         grew |= self.own.union_with(&other.own);
 
         // A dot that one delta creates and the other retires is retired at birth in the group, so it belongs in `own`
@@ -227,7 +228,7 @@ impl<S: DotStore> Delta<S> {
         self.entries.copy_unseen(&other.entries, &known, seed);
 
         for (dot, _, entry) in replaced {
-            self.entries.take_out(&[dot.into()]);
+            self.entries.take_out(&[dot.into()], seed);
             self.entries.put(dot, entry, seed);
         }
         is_replaced
@@ -238,18 +239,14 @@ impl<S: DotStore> Delta<S> {
     pub(crate) fn only_insertion(&self) -> Option<&(Dot, S::Entry)> {
         let Entries::Few(entries) = &self.entries else { return None };
         let [only] = entries.as_slice() else { return None };
-        (self.retired.is_empty() && self.own.len() == 1).then_some(only)
+        (self.retired.is_empty() && self.own.only_dot().is_some()).then_some(only)
     }
 
     /// Returns `(new dot, its entry if any, retired dot)` if the delta creates just one dot and retires just one.
     #[inline]
     pub(crate) fn only_replacement(&self) -> Option<(Dot, Option<&S::Entry>, Dot)> {
-        let only = |dots: &DotSet| {
-            let (replica, first, last) = dots.only_run()?;
-            (first == last).then(|| Dot::known(replica, first))
-        };
         let Entries::Few(entries) = &self.entries else { return None };
-        Some((only(&self.own)?, entries.first().map(|(_, entry)| entry), only(&self.retired)?))
+        Some((self.own.only_dot()?, entries.first().map(|(_, entry)| entry), self.retired.only_dot()?))
     }
 }
 

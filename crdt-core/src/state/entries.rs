@@ -4,13 +4,13 @@ use alloc::boxed::Box;
 
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
-use crate::codec::DEPTH_MAX;
+use crate::codec::{DEPTH_MAX, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::small::SmallVec;
 use crate::state::indexed::Indexed;
 use crate::state::store::DotStore;
 
-/// How many entries lie in a row at most.
+/// How many entries lie in a row at most, unless an edit of a set has [appended](Entries::append) more.
 const FEW: usize = 128;
 
 /// What an entry that shares a row weighs at most. So a row never repeats more than 32 kB of what its entries share.
@@ -90,6 +90,25 @@ impl<S: DotStore> Entries<S> {
         match self {
             Entries::Few(row) if row.is_empty() => row.push((dot, entry)),
             _ => self.put_more(dot, entry, seed),
+        }
+    }
+
+    /// Like [`put`](Self::put), for an entry that an edit has just written.
+    ///
+    /// The entries of a set share nothing, so a store would only hash each element a second time. They stay in the row
+    /// as long as they come in order, however many they are.
+    #[inline]
+    pub(crate) fn append(&mut self, dot: Dot, entry: S::Entry, seed: u64) {
+        let is_set = const { matches!(S::KIND, Kind::GSet | Kind::OrSet | Kind::RwSet) };
+        match self {
+            Entries::Few(row) if is_set && row.last().is_some_and(|(last, _)| *last < dot) => {
+                // A second entry is seldom the last.
+                if row.len() == 1 {
+                    row.reserve(7);
+                }
+                row.push((dot, entry));
+            }
+            _ => self.put(dot, entry, seed),
         }
     }
 
@@ -199,7 +218,12 @@ impl<S: DotStore> Entries<S> {
     }
 
     /// Takes out the entries of dots that [`among`](Self::among) found.
-    pub(crate) fn take_out(&mut self, dots: &[DotRun]) {
+    pub(crate) fn take_out(&mut self, dots: &[DotRun], seed: u64) {
+        // In a long row, each removal would move all entries behind it.
+        if self.len() > FEW && !dots.is_empty() {
+            self.many(seed);
+        }
+
         match self {
             Entries::Few(row) => {
                 for dot in dots.iter().copied().flat_map(DotRun::iter) {

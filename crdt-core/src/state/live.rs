@@ -11,9 +11,12 @@
 //!
 //! The index also keeps the sum of the hashes of all live dots, by which replicas compare their states.
 
+mod digest;
+
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
+use self::digest::Digest;
 use crate::ReplicaId;
 use crate::clock::by_id::ById;
 use crate::clock::dot::{Dot, DotRun};
@@ -52,7 +55,7 @@ pub(crate) struct Live<P> {
     len: usize,
     /// The most there ever were.
     peak: usize,
-    digest: u64,
+    digest: Digest,
 }
 
 #[derive(Clone)]
@@ -89,6 +92,7 @@ impl<P> Default for Pages<P> {
 }
 
 /// Splits a counter into the number of its page and its bit there.
+#[inline]
 fn split(counter: u64) -> (u64, usize) {
     (counter / PAGE, (counter % PAGE) as usize)
 }
@@ -102,6 +106,11 @@ fn rank(bits: &Bits, at: usize) -> usize {
     // Where one value is overwritten again and again, most words are empty.
     let whole: u32 = bits[..at / 64].iter().filter(|word| **word != 0).map(|word| word.count_ones()).sum();
     (whole + (bits[at / 64] & ((1 << (at % 64)) - 1)).count_ones()) as usize
+}
+
+/// Whether no bit from `at` on is set.
+fn is_above_all(bits: &Bits, at: usize) -> bool {
+    bits[at / 64] >> (at % 64) == 0 && bits[at / 64 + 1..].iter().all(|word| *word == 0)
 }
 
 fn set_bits(bits: Bits) -> SetBits {
@@ -215,7 +224,11 @@ impl<P: Place> Places<P> {
             Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
             Places::Stretches(_) => self.insert_stretch(bits, at, at, place),
             Places::Each(places) => {
-                places.insert(rank(bits, at), place);
+                if is_above_all(bits, at) {
+                    places.push(place);
+                } else {
+                    places.insert(rank(bits, at), place);
+                }
 
                 // Look for a smaller form only when the vector is full, so that the scan is rare.
                 if places.len() == places.capacity() {
@@ -385,9 +398,17 @@ impl<P: Place> Pages<P> {
         self.0.find_number(number, |page| page.number)
     }
 
+    #[inline]
+    fn page(&self, number: u64) -> Option<&Page<P>> {
+        match self.0.last() {
+            Some(last) if last.number == number => Some(last),
+            _ => self.0.get(self.position(number).ok()?),
+        }
+    }
+
     fn get(&self, counter: u64) -> Option<Cow<'_, P>> {
         let (number, at) = split(counter);
-        let page = self.0.get(self.position(number).ok()?)?;
+        let page = self.page(number)?;
         page.has(at).then(|| page.places.get(&page.bits, at))
     }
 
@@ -502,11 +523,10 @@ impl<P: Place> Pages<P> {
         Some(place)
     }
 
-    /// Removes the live dots of a run, and visits them with their places. Returns their number and their digest, which
-    /// the caller subtracts from its totals.
-    fn drain(&mut self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) -> (usize, u64) {
+    /// Removes the live dots of a run, and visits them with their places. Subtracts them from `digest`, and returns
+    /// their number.
+    fn drain(&mut self, replica: ReplicaId, run: Run, digest: &mut Digest, visit: Visit<'_, P>) -> usize {
         let mut len = 0;
-        let mut digest = 0u64;
         let mut number = run.first / PAGE;
         while number <= run.last / PAGE {
             // Go to the next page that exists, as a long run may cover many that do not.
@@ -519,7 +539,7 @@ impl<P: Place> Pages<P> {
             for (first, count) in bit_runs(gone) {
                 let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
                 len += count;
-                digest = digest.wrapping_add(dots.digest());
+                digest.subtract(dots);
             }
 
             // Only the form with one place for each dot has anything to remove. Lines and stretches stay right for the
@@ -534,7 +554,7 @@ impl<P: Place> Pages<P> {
                 self.0.remove(position);
             }
         }
-        (len, digest)
+        len
     }
 
     /// Visits the dots of a run, at the cost of the pages it covers here, not of its length.
@@ -597,7 +617,7 @@ fn visit_bits<P: Place>(
 
 impl<P: Place> Live<P> {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { rows: ById::with_seed(seed), len: 0, peak: 0, digest: 0 }
+        Self { rows: ById::with_seed(seed), len: 0, peak: 0, digest: Digest::default() }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -616,7 +636,7 @@ impl<P: Place> Live<P> {
 
     /// The sum of the live dots' hashes, kept up to date.
     pub(crate) fn digest(&self) -> u64 {
-        self.digest
+        self.digest.get()
     }
 
     pub(crate) fn get(&self, dot: Dot) -> Option<Cow<'_, P>> {
@@ -630,7 +650,7 @@ impl<P: Place> Live<P> {
         if new {
             self.len += 1;
             self.peak = self.peak.max(self.len);
-            self.digest = self.digest.wrapping_add(dot.digest());
+            self.digest.add(dot.into());
         }
         new
     }
@@ -648,7 +668,7 @@ impl<P: Place> Live<P> {
         if new {
             self.len += dots.len() as usize;
             self.peak = self.peak.max(self.len);
-            self.digest = self.digest.wrapping_add(dots.digest());
+            self.digest.add(dots);
         }
         new
     }
@@ -674,7 +694,7 @@ impl<P: Place> Live<P> {
         if let Some(dots) = DotRun::new(first, len) {
             self.len += len as usize;
             self.peak = self.peak.max(self.len);
-            self.digest = self.digest.wrapping_add(dots.digest());
+            self.digest.add(dots);
         }
         answer
     }
@@ -684,16 +704,14 @@ impl<P: Place> Live<P> {
     pub(crate) fn drain(&mut self, dots: DotRun, visit: Visit<'_, P>) {
         let replica = dots.first().replica();
         let Some(pages) = self.rows.get_mut(replica) else { return };
-        let (len, digest) = pages.drain(replica, run_of(dots), visit);
-        self.len -= len;
-        self.digest = self.digest.wrapping_sub(digest);
+        self.len -= pages.drain(replica, run_of(dots), &mut self.digest, visit);
     }
 
     #[inline]
     pub(crate) fn remove(&mut self, dot: Dot) -> Option<P> {
         let place = self.rows.get_mut(dot.replica())?.remove(dot.counter())?;
         self.len -= 1;
-        self.digest = self.digest.wrapping_sub(dot.digest());
+        self.digest.subtract(dot.into());
         Some(place)
     }
 
@@ -775,6 +793,10 @@ impl<P: Place> Live<P> {
                 Some(runs) if turned != 0 => runs.prefix(),
                 _ => 0,
             };
+            if pages.highest() <= skipped {
+                continue;
+            }
+
             let (Ok(from) | Err(from)) = pages.position(skipped / PAGE);
             let wanted = |page: &Page<P>| {
                 let seen = seen.map_or([0; WORDS], |runs| mask(runs, page.number));
@@ -802,13 +824,11 @@ impl<P: Place> Live<P> {
     /// `live` ones. The dots of a run may lie at several places.
     pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
         let mut retired = Vec::new();
-        // Only the replicas that have both live dots here and seen dots there matter. Walk the pages of both states
-        // side by side.
+        // Only the replicas that have both live dots here and seen dots there matter.
         for (replica, pages, seen) in self.rows.common(seen.by_id()) {
-            let mut theirs = live.rows.get(replica).into_iter().through(|pages| pages.0.iter()).peekable();
+            let theirs = live.rows.get(replica);
             for page in pages.0.iter() {
-                while theirs.next_if(|other| other.number < page.number).is_some() {}
-                let live = theirs.next_if(|other| other.number == page.number).map_or([0; WORDS], |other| other.bits);
+                let live = theirs.and_then(|theirs| theirs.page(page.number)).map_or([0; WORDS], |other| other.bits);
 
                 // If the same dots are live on both sides, none was removed, and the seen dots need not be read.
                 if live != page.bits {

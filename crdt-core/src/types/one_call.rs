@@ -39,6 +39,11 @@ impl<T: Element> Causal<OrSet<T>> {
         self.edit(writer, |set| set.remove(element)).0
     }
 
+    /// Removes the elements for which `keeps` returns false, and returns the delta.
+    pub fn retain(&mut self, writer: &mut Writer, keeps: impl FnMut(&T) -> bool) -> Delta<OrSet<T>> {
+        self.edit(writer, |set| set.retain(keeps)).0
+    }
+
     /// Removes all elements that this replica has seen, and returns the delta.
     pub fn clear(&mut self, writer: &mut Writer) -> Delta<OrSet<T>> {
         self.edit(writer, |set| set.clear()).0

@@ -58,8 +58,15 @@ impl<T> Siblings<T> {
     }
 
     /// Returns the entries in the order of their dots.
+    #[inline]
     pub(crate) fn sorted(&self) -> Vec<&(Dot, T)> {
-        let mut entries: Vec<_> = self.iter().collect();
+        if let Some(only) = self.entries.only() {
+            return Vec::from([only]);
+        }
+        let mut entries = Vec::with_capacity(self.len());
+        for entry in self.iter() {
+            entries.push(entry);
+        }
         entries.order_by_key(|(dot, _)| *dot);
         entries
     }

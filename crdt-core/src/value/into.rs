@@ -52,17 +52,9 @@ impl<T: Element> IntoElement<Option<T>> for T {
     }
 }
 
-#[cfg(feature = "serde")]
 #[diagnostic::do_not_recommend]
-impl<'a, T: crate::Custom + From<&'a str>> IntoElement<T> for &'a str {
-    fn into_element(self) -> T {
-        self.into()
-    }
-}
-
-#[diagnostic::do_not_recommend]
-impl<const N: usize> IntoElement<Vec<u8>> for [u8; N] {
-    fn into_element(self) -> Vec<u8> {
+impl<T, const N: usize> IntoElement<Vec<T>> for [T; N] {
+    fn into_element(self) -> Vec<T> {
         self.into()
     }
 }

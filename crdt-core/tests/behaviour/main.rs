@@ -12,6 +12,7 @@ mod golden;
 mod grants;
 mod hidden;
 mod identity;
+mod iteration;
 mod json;
 mod keys;
 mod laws;

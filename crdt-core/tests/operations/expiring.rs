@@ -61,6 +61,8 @@ pub(super) fn all(size: u64) -> Call {
     let ((mut map, mut writer), now) = (with_a_past(size), at(100));
     Box::new(move |_| {
         assert_eq!((map.iter(now).count() as u64, map.keys(now).last()), (size, Some(&(size - 1))));
+        assert_eq!(map.values(now).count(), map.iter_unordered(now).count());
+        let _ = map.edit(&mut writer, |map| map.retain(now, |key, _| key % 2 == 0));
         let _ = map.edit(&mut writer, |map| map.clear());
     })
 }

@@ -287,6 +287,8 @@ pub(super) fn types() -> Vec<Type> {
             Edit "insert": f.insert(NEW + n),
             Edit "remove": assert_eq!(f.remove(&Value::from(n)), 1),
             ReadAll "iter": f.iter().count(),
+            ReadAll "iter_unordered": f.iter_unordered().count(),
+            TypedAll "retain": typed::thinned_set,
             EditAll "clear": f.clear(),
         }
         RwSet, rw_set, ["set/rw_set"] {
@@ -298,8 +300,9 @@ pub(super) fn types() -> Vec<Type> {
             Edit "insert": f.insert(NEW + n),
             Edit "remove": f.remove(n),
             ReadAll "iter": f.iter().count(),
+            EditAll "retain": f.retain(|_| false),
         }
-        OrMap, map, ["map/or_map", "map/expiring_map", "record/keys", "json"] {
+        OrMap, map, ["iter", "map/or_map", "map/expiring_map", "record/keys", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
             Read "a register": f.register(n),
@@ -318,12 +321,12 @@ pub(super) fn types() -> Vec<Type> {
             Typed "get/set/insert/remove of whole JSON": typed::whole_json,
             Typed "get/contains_key/deadline/len/is_empty/stored_len/entry/insert/touch/remove of expiring keys": expiring::calls,
             Typed "remove_expired": expiring::removal,
-            TypedAll "iter/keys/clear of expiring keys": expiring::all,
+            TypedAll "iter/iter_unordered/keys/values/retain/clear of expiring keys": expiring::all,
             Typed "write_json": typed::planned_json,
             Typed "json_scalar": typed::found_json,
             Edit "a new register": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
-            TypedAll "iter/keys/clear typed": typed::all_of_or_map,
+            TypedAll "iter/iter_unordered/keys/values/retain/clear typed": typed::all_of_or_map,
             ReadAll "iter": f.iter().count(),
             EditAll "retire_all": f.retire_all(),
         }
@@ -339,6 +342,7 @@ pub(super) fn types() -> Vec<Type> {
             Typed "len beside concurrent writes": pasts::crowded_key,
             Typed "a write and its undo above a long step": pasts::long_step,
             ReadAll "iter": f.iter().count(),
+            EditAll "retain": f.retain(time(n), |_, _| false),
         }
         Record, record, ["record/document", "record/overwrite"] {
             fill: f.register(n.to_string()).write(n),
@@ -469,7 +473,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "whole": f.whole(n).unwrap().register(()).write(n),
             Edit "remove_whole": assert!(f.remove_whole(n)),
             Typed "get/contains_key/len/is_empty/insert/at/remove": typed::whole_map,
-            TypedAll "iter/keys/clear typed": typed::all_of_whole_map,
+            TypedAll "iter/keys/retain/clear typed": typed::all_of_whole_map,
             ReadAll "as_whole of all": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
             EditAll "remove_whole of all": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
         }

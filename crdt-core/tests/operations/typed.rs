@@ -147,10 +147,17 @@ pub(super) fn tree(size: u64) -> Call {
     })
 }
 
+pub(super) fn thinned_set(size: u64) -> Call {
+    let (mut set, mut writer) = filled::<crdt_core::OrSet<u64>>(size, |set, element| _ = set.insert(element));
+    Box::new(move |_| _ = set.retain(&mut writer, |element| element % 2 == 0))
+}
+
 pub(super) fn all_of_or_map(size: u64) -> Call {
     let (mut map, mut writer) = filled::<OrMap<u64, Counter>>(size, |map, key| map.entry(key).add(1));
     Box::new(move |_| {
         assert_eq!((map.iter().last().map(|(key, _)| key), map.keys().last()), (Some(&(size - 1)), Some(&(size - 1))));
+        assert_eq!(map.values().count(), map.iter_unordered().count());
+        let _ = map.edit(&mut writer, |map| map.retain(|key, _| key % 2 == 0));
         let _ = map.edit(&mut writer, |map| map.clear());
     })
 }
@@ -166,6 +173,7 @@ pub(super) fn all_of_whole_map(size: u64) -> Call {
     let (mut map, mut writer) = filled::<WholeMap<u64, Counter>>(size, |map, key| drop(map.insert(key)));
     Box::new(move |_| {
         assert_eq!((map.iter().last().map(|(key, _)| key), map.keys().last()), (Some(&(size - 1)), Some(&(size - 1))));
+        let _ = map.edit(&mut writer, |map| map.retain(|key, _| key % 2 == 0));
         let _ = map.edit(&mut writer, |map| map.clear());
     })
 }

@@ -80,11 +80,23 @@ fn sets() {
     each("set/contains", TIMES, |n| set.state.contains(&scattered(2 * n)));
     set.states();
     set.edits("remove", |set, n| assert_eq!(set.remove(&scattered(n * 7 % TIMES)), 1));
+
+    // Only the first read sorts, so the two counts are equal.
+    for len in [10, 10_000] {
+        let mut unchanged = Causal::<OrSet<u64>>::new();
+        let fill = format!("set/fill-{len}-in-one-edit");
+        let mut writer = Writer::new(id(1));
+        let _ =
+            once(&fill, len, || unchanged.edit(&mut writer, |set| (0..len).for_each(|n| _ = set.insert(scattered(n)))));
+        black_box(unchanged.iter().next());
+        each(&format!("set/first-of-{len}"), TIMES, |_| black_box(&unchanged).iter().next());
+    }
 }
 
 fn registers() {
     let (me, mut alone) = (id(1), LwwRegister::<u64>::new());
     each("lww-register/write-alone", TIMES, |n| alone.write_alone(stamp(n), me, n));
+    each("lww-register/get", TIMES, |_| black_box(&alone).get());
     Subject::<MvRegister<u64>>::new("mv-register").edits("write", |register, n| register.write(n));
 
     let write = |n| Causal::<MvRegister<u64>>::new().edit(&mut Writer::new(id(n)), |register| register.write(n)).0;

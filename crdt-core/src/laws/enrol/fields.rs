@@ -20,7 +20,7 @@ macro_rules! enrol_fields {
                 $crate::enrol_fields!(@perform cursor, op, $($field: $store),+)
             }
 
-            fn read(&self) -> $crate::internal::StoreValue<Self> {
+            fn read(&self) -> <Self::Spec as $crate::laws::spec::Specification>::Value {
                 $crate::enrol_fields!(@read self, $($field),+)
             }
 

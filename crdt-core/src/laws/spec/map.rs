@@ -102,7 +102,7 @@ impl<K: Few, V: Specification> Specification for CreatedKeys<K, V> {
 }
 
 /// Says which rule the keys of a map follow.
-pub trait KeyRule: 'static {
+pub(crate) trait KeyRule: 'static {
     /// Whether the values are structs, texts or containers.
     const ARE_CREATED: bool;
 }

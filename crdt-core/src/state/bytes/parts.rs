@@ -24,8 +24,8 @@ impl<S: DotStore> Delta<S> {
     pub fn write_to(&self, to: &mut Encoder<'_>) {
         to.few_dots(&self.retired);
         match first_of(&self.own) {
-            Some(first) => to.starting_at(first, |to| self.entries.write(to)),
-            None => self.entries.write(to),
+            Some(first) => to.starting_at(first, |to| self.entries.write(to, self.own.seed())),
+            None => self.entries.write(to, self.own.seed()),
         }
     }
 
@@ -34,7 +34,7 @@ impl<S: DotStore> Delta<S> {
     ///
     /// Read it with [`read_entries_from`](Self::read_entries_from).
     pub fn write_entries_to(&self, to: &mut Encoder<'_>) {
-        self.entries.write(to);
+        self.entries.write(to, self.own.seed());
     }
 
     /// Reads a delta that [`write_to`](Self::write_to) wrote. `own` are the dots that the delta creates.
@@ -75,8 +75,8 @@ fn first_of(own: &DotSet) -> Option<Dot> {
 
 impl<S: DotStore> Entries<S> {
     /// Writes the entries as the store that holds them. If they are kept as a plain list, as a few are, it builds a
-    /// temporary store for that.
-    pub(crate) fn write(&self, to: &mut Encoder<'_>) {
+    /// temporary store for that, whose hash tables are keyed by `seed`.
+    pub(crate) fn write(&self, to: &mut Encoder<'_>, seed: u64) {
         if self.write_single(to) {
             return;
         }
@@ -84,7 +84,7 @@ impl<S: DotStore> Entries<S> {
             // A single 0 stands for an empty store.
             Entries::Few(row) if row.is_empty() => to.byte(0),
             Entries::Few(row) => {
-                let mut store = S::default();
+                let mut store = S::with_seed(seed);
                 store.reserve(row.len());
                 for (dot, entry) in row {
                     store.graft(*dot, entry.clone());

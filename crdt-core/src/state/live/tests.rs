@@ -28,7 +28,7 @@ fn places_are_found_whatever_the_order_of_inserts_and_removals() {
     }
 
     assert!(live.iter().map(|(dot, place)| (dot.counter(), *place)).eq(plain.iter().map(|(k, v)| (*k, *v))));
-    assert_eq!(live.digest(), plain.keys().map(|k| dot(*k).digest()).fold(0, u64::wrapping_add));
+    assert_eq!(live.digest(), plain.keys().map(|k| DotRun::from(dot(*k)).digest()).fold(0, u64::wrapping_add));
     assert_eq!(live.to_dot_set(), plain.keys().map(|k| dot(*k)).collect());
 }
 

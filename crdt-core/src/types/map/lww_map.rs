@@ -82,7 +82,7 @@ struct Write<T> {
 /// Returns the write that a reader sees among the concurrent writes of one key: the latest, with ties broken by the dot
 /// and then by the value.
 fn winner<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&Write<T>> {
-    writes.iter().max_by_key(|write| (write.stamp, write.dot, &write.value))
+    writes.only().or_else(|| writes.iter().max_by_key(|write| (write.stamp, write.dot, &write.value)))
 }
 
 fn value<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&T> {
