@@ -78,6 +78,27 @@ fn what_a_call_answers_and_why_it_was_refused() {
     there_and_back(&Skew { by_ms: 1 << 40 });
 }
 
+/// serde sets the content of such an enum aside, and then claims that its format is for people.
+#[test]
+fn values_in_a_tagged_enum_come_back_from_messagepack() {
+    #[derive(Serialize, serde::Deserialize, PartialEq, Debug)]
+    #[serde(tag = "type")]
+    enum Message {
+        Set { value: Value, version: VersionVector },
+    }
+
+    let mut values = Vec::from([0, -1, 7, i128::MIN, i128::MAX].map(Value::Int));
+    values.extend([Value::Null, Value::Bool(true), Value::Text("7".into()), Value::Bytes(vec![7; 16])]);
+    values.push(Value::Float(Float::new(0.1).unwrap()));
+    values.push(Value::Record(Fields::new(vec![("all".to_owned(), Value::List(values.clone()))]).unwrap()));
+    for value in values {
+        let message = Message::Set { value, version: VersionVector::from_iter([(A, 1), (B, 2)]) };
+        for bytes in [rmp_serde::to_vec(&message), rmp_serde::to_vec_named(&message)] {
+            assert_eq!(rmp_serde::from_slice::<Message>(&bytes.unwrap()).unwrap(), message);
+        }
+    }
+}
+
 #[test]
 fn states_and_deltas_of_every_type() {
     store::<GCounter>();
