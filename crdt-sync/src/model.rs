@@ -29,7 +29,7 @@ use crdt_core::internal::Checkpoint;
 use crdt_core::{Causal, DecodeError, Delta};
 
 pub(crate) use self::checkpoint::CheckpointOps;
-pub(crate) use self::delta::{DeltaOf, DeltaOps, take_delta};
+pub(crate) use self::delta::{DeltaOps, PartOf, take_delta};
 #[cfg(feature = "drive")]
 pub(crate) use self::editor::run_edit;
 pub(crate) use self::editor::{Edited, Editor, Effect, with_editor};
@@ -37,7 +37,7 @@ pub(crate) use self::editor::{Edited, Editor, Effect, with_editor};
 pub(crate) use self::erased::Erased;
 #[cfg(feature = "drive")]
 pub(crate) use self::erased::ErasedDelta;
-pub(crate) use self::state::{StateOf, StateOps};
+pub(crate) use self::state::StateOps;
 
 /// The types of a replica's data. Every [`DotStore`] is a model.
 #[diagnostic::on_unimplemented(
@@ -47,9 +47,9 @@ pub(crate) use self::state::{StateOf, StateOps};
 )]
 pub trait Model: Clone + 'static {
     /// The whole data, with the dots that it has seen.
-    type State: ?Sized + StateOps<Self> + StateOf<Model = Self>;
+    type State: ?Sized + StateOps<Self> + PartOf<Model = Self>;
     /// A change of the state.
-    type Delta: DeltaOps<Self> + DeltaOf<Model = Self> + Clone + PartialEq + core::fmt::Debug;
+    type Delta: DeltaOps<Self> + PartOf<Model = Self> + Clone + PartialEq + core::fmt::Debug;
     /// The point from which own edits can be reissued.
     type Checkpoint: ?Sized + CheckpointOps<Self>;
 }

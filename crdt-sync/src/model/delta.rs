@@ -11,16 +11,16 @@ use crdt_core::{Delta, Merge as _};
 
 use super::{Constructors, Holds, Model, data_type};
 
-/// Names the model of a delta.
+/// Names the model of a delta or a state.
 ///
 /// A public type that carries a delta has it as a second parameter, which is always left at its default. Through this trait, the
 /// compiler infers `S` from the delta, as in `Payload::Edit(delta)`. It could not if the field were an `S::Delta`.
-pub trait DeltaOf {
-    /// The model whose [`Delta`](Model::Delta) this is.
+pub trait PartOf {
+    /// The model whose [`Delta`](Model::Delta) or [`State`](Model::State) this is.
     type Model;
 }
 
-impl<S: DotStore> DeltaOf for Delta<S> {
+impl<S: DotStore> PartOf for Delta<S> {
     type Model = S;
 }
 

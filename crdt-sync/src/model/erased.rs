@@ -11,7 +11,7 @@ use crdt_core::dot_store::DotStore;
 use crdt_core::internal::Checkpoint;
 use crdt_core::{Causal, Delta};
 
-use super::{CheckpointOps, Constructors, DeltaOf, DeltaOps, Holds, Model, StateOf, StateOps};
+use super::{CheckpointOps, Constructors, DeltaOps, Holds, Model, PartOf, StateOps};
 
 const ONE_STORE: &str = "all values of a replica are of one store";
 
@@ -28,11 +28,11 @@ impl Model for Erased {
     type Checkpoint = dyn CheckpointOps<Self> + Send + Sync;
 }
 
-impl StateOf for dyn StateOps<Erased> + Send + Sync {
+impl PartOf for dyn StateOps<Erased> + Send + Sync {
     type Model = Erased;
 }
 
-impl DeltaOf for ErasedDelta {
+impl PartOf for ErasedDelta {
     type Model = Erased;
 }
 

@@ -13,15 +13,9 @@ use crdt_core::types::counter::BoundedCounter;
 use crdt_core::{Causal, Delta, Document, EditError, Merge as _, ReplicaId, Writer};
 
 use super::delta::fits;
-use super::{Constructors, Holds, Model, data_type};
+use super::{Constructors, Holds, Model, PartOf, data_type};
 
-/// Names the model of a state, as [`DeltaOf`](super::DeltaOf) does for a delta.
-pub trait StateOf {
-    /// The model whose [`State`](Model::State) this is.
-    type Model;
-}
-
-impl<S: DotStore> StateOf for Causal<S> {
+impl<S: DotStore> PartOf for Causal<S> {
     type Model = S;
 }
 

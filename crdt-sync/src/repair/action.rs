@@ -2,13 +2,13 @@
 
 use crdt_core::clocks::{Dot, DotSet};
 
-use crate::model::{DeltaOf, Model};
+use crate::model::{Model, PartOf};
 use crate::primitives::{PeerId, RepairTier};
 use crate::wire::{Message, RepairId};
 
 /// An action that a repair asks its replica for. Carry actions out in order.
 #[derive(Debug)]
-pub(crate) enum RepairAction<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
+pub(crate) enum RepairAction<S: Model, D: PartOf<Model = S> = <S as Model>::Delta> {
     /// Send this message once everything that it mentions is durable.
     Send(PeerId, Message<S>),
     /// Push the records that these dots lie in, out of the log, and then send the message.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crdt_core::clocks::DotSet;
 
-use crate::model::{Model, StateOf};
+use crate::model::{Model, PartOf};
 use crate::primitives::{Config, Now, PeerId};
 use crate::sketch::LiveSketch;
 
@@ -26,7 +26,7 @@ pub(crate) trait LogIndex {
 }
 
 /// The replica, as a repair sees it at one moment. The open record must be closed.
-pub(crate) struct View<'a, S: Model, C: ?Sized + StateOf<Model = S> = <S as Model>::State> {
+pub(crate) struct View<'a, S: Model, C: ?Sized + PartOf<Model = S> = <S as Model>::State> {
     /// Its state.
     pub(crate) state: &'a C,
     /// The dots of the records that were applied.

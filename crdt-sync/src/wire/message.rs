@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
-use crate::model::{DeltaOf, Model};
+use crate::model::{Model, PartOf};
 use crate::primitives::{Open, Opening, OverQuota, Plan, RefuseReason};
 use crate::wire::{AskRights, Record, SlotMessage, TransferMessage};
 
@@ -21,7 +21,7 @@ impl RepairId {
 /// A message of the protocol. The number in brackets is the kind of its frame. `PROTOCOL.md` says how to answer each.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
-pub enum Message<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
+pub enum Message<S: Model, D: PartOf<Model = S> = <S as Model>::Delta> {
     /// (0) Introduces the sender. It is the first message on a link.
     Open(Open),
     /// (1) Refuses the peer, or one of its messages.

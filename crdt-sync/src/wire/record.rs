@@ -8,12 +8,12 @@ use crdt_core::clocks::DotSet;
 use crdt_core::dot_store::DotStore;
 use crdt_core::{Delta, ReplicaId, Timestamp};
 
-use crate::model::{DeltaOf, Model};
+use crate::model::{Model, PartOf};
 use crate::primitives::Own;
 
 /// The content of a record.
 #[derive(Clone)]
-pub enum Payload<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
+pub enum Payload<S: Model, D: PartOf<Model = S> = <S as Model>::Delta> {
     /// An edit of the data. The delta creates exactly the record's own dots.
     Edit(D),
     /// The retirement of a replica: it will make no dots above `last`. The data does not change.

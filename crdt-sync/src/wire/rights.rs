@@ -7,7 +7,7 @@
 use crdt_core::ReplicaId;
 use crdt_core::codec::{DecodeErrorKind, Decoder, Encoder};
 
-use crate::model::{DataType, DeltaOf, DeltaOps, Model};
+use crate::model::{DataType, DeltaOps, Model, PartOf};
 use crate::primitives::FrameError;
 
 /// The kind of its frame.
@@ -16,7 +16,7 @@ pub(crate) const ASK_RIGHTS: u8 = 34;
 /// Asks a replica to grant some of its rights to spend from a [`BoundedCounter`](crdt_core::types::counter::BoundedCounter). The grant is an
 /// edit like any other, and arrives like one.
 #[derive(Clone, PartialEq, Debug)]
-pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
+pub struct AskRights<S: Model, D: PartOf<Model = S> = <S as Model>::Delta> {
     /// The replica that has the rights. Others pass the question on to it.
     pub of: ReplicaId,
     /// The replica that wants them.
