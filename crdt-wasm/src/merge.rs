@@ -4,14 +4,10 @@
 //! ```text
 //! 0xC1 …                                     a bare state, as any Rust program writes it
 //! 0xD6 …                                     a state or a delta with a label and a checksum: crdt-core's `Checked`
-//! 0xD0 · scope 16 · state                    a state of release `90405b14` or older
-//! 0xD1 · scope 16 · bytes (dots) · delta     a delta of those releases
+//! 0xD0, 0xD1 …                               those of release `90405b14` or older, which `Checked` reads, too
 //! others up to 0xDF                          kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
-//!
-//! The label of a copy is empty, and that of a document's state is its scope. That of a delta is the scope, and the dots
-//! that its receiver must have seen.
 
 use std::borrow::Cow;
 
@@ -23,50 +19,19 @@ use crdt_sync::crdt_core::{Causal, Delta, Document};
 use crdt_sync::sans_io::{LinkKind, PeerId};
 
 use crate::code::Code;
-use crate::convert::{In, Out};
+use crate::convert::Out;
 use crate::replica::Doc;
 use crate::rows::{Stored, dots, dots_to_bytes};
 use crate::unchecked;
 use crate::visits::frontier_of;
 
-const STATE: u8 = 0xD0;
-const SINCE: u8 = 0xD1;
+/// The upper half of the first byte of the forms with a label.
+const LABELLED: u8 = 0xD0;
 /// The upper half of the first byte of all that crdt-core writes.
 const CORE: u8 = 0xC0;
 
 /// Deltas that may wait for what they build on. Dropping one is safe: it was not acknowledged.
 const WAITING_MAX: usize = 64;
-
-/// An encoded state or delta, with what its form says about it.
-pub(crate) struct Carried<'b> {
-    /// The document that it belongs to. Any document takes a copy, which has none.
-    scope: Option<&'b [u8]>,
-    /// The dots that a delta builds on. A state has none.
-    since: Option<&'b [u8]>,
-    pub(crate) content: &'b [u8],
-}
-
-impl<'b> Carried<'b> {
-    /// Takes apart any form but a frame, and verifies its checksum if it has one.
-    pub(crate) fn read(bytes: &'b [u8]) -> Result<Self, Code> {
-        if let [form @ (STATE | SINCE), rest @ ..] = bytes {
-            let mut from = In::new(rest);
-            let scope = Some(from.raw(16)?);
-            let since = if *form == SINCE { Some(from.bytes()?) } else { None };
-            return Ok(Self { scope, since, content: from.rest() });
-        }
-
-        let Checked { label, content } = Checked::decode(bytes)?;
-        if content.first().is_some_and(|first| first & 0xF0 == STATE) {
-            return Err(Code::UnsupportedFormat);
-        }
-        if label.is_empty() {
-            return Ok(Self { scope: None, since: None, content });
-        }
-        let (scope, since) = label.split_at_checked(16).ok_or(Code::UnsupportedFormat)?;
-        Ok(Self { scope: Some(scope), since: (!since.is_empty()).then_some(since), content })
-    }
-}
 
 impl Doc {
     pub(crate) fn encode(&self, out: &mut Out) {
@@ -91,7 +56,7 @@ impl Doc {
 
         match bytes.first() {
             None => return Err(Code::BadBytes),
-            Some(first) if matches!(first & 0xF0, CORE | STATE) => self.merge_carried(&Carried::read(bytes)?)?,
+            Some(first) if matches!(first & 0xF0, CORE | LABELLED) => self.merge_carried(bytes)?,
             // The first release wrote frames without a checksum, and `completed` adds one to such a frame. No newer
             // version writes those, so one that cannot be decoded counts as damaged.
             Some(_) => match unchecked::completed(bytes) {
@@ -109,14 +74,15 @@ impl Doc {
     }
 
     /// Merges a state or a delta, unless it belongs to another document.
-    fn merge_carried(&mut self, carried: &Carried<'_>) -> Result<(), Code> {
-        if carried.scope.is_some_and(|scope| scope != self.scope().to_bytes()) {
+    fn merge_carried(&mut self, bytes: &[u8]) -> Result<(), Code> {
+        let ((scope, since), content) = Checked::decode_of_page(bytes)?;
+        if scope.is_some_and(|scope| *scope != self.scope().to_bytes()) {
             return Err(Code::WrongDocument);
         }
-        let Some(since) = carried.since else { return self.merge_state(carried.content) };
+        let Some(since) = since else { return self.merge_state(content) };
 
         let seen = dots(since)?;
-        let delta = Delta::decode(carried.content)?;
+        let delta = Delta::decode(content)?;
         // A valid delta of this form retires only dots that its receiver is said to have seen.
         if !delta.retired().is_subset(&seen) {
             return Err(Code::BadBytes);

@@ -6,6 +6,14 @@
 //! ```text
 //! checked := 0xD6 · bytes (label) · canonical bytes · XXH3-64 of all bytes before it, little-endian
 //! ```
+//!
+//! In a page, the label of a copy is empty, and that of a document's state is its scope. That of a delta is the scope, and
+//! the dots that its receiver must have seen. Pages of release `90405b14` and older have stored these without a check:
+//!
+//! ```text
+//! 0xD0 · scope 16 · state
+//! 0xD1 · scope 16 · length 4, little-endian · dots · delta
+//! ```
 
 use alloc::vec::Vec;
 
@@ -14,6 +22,12 @@ use crate::collections::hash::xxh3_64;
 
 /// No single flipped bit turns it into the first byte of a form without a check: 0xC1, 0xC2, 0xD0 or 0xD1.
 const FORMAT: u8 = 0xD6;
+
+const OLDER_STATE: u8 = 0xD0;
+const OLDER_DELTA: u8 = 0xD1;
+
+/// The scope of a page's bytes, unless they are a copy, and the dots that they build on, if they are a delta.
+type PageLabel<'b> = (Option<&'b [u8; 16]>, Option<&'b [u8]>);
 
 /// The parts of bytes in the checked form.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +62,27 @@ impl<'b> Checked<'b> {
         if bytes.first() == Some(&FORMAT) { Self::verify(bytes) } else { Ok(Self { label: &[], content: bytes }) }
     }
 
+    /// Takes apart a state or a delta as any release of a page has written it. Returns its label and its content.
+    ///
+    /// # Errors
+    /// If the bytes are damaged, or of a newer form.
+    pub fn decode_of_page(bytes: &'b [u8]) -> Result<(PageLabel<'b>, &'b [u8]), DecodeError> {
+        if let [form @ (OLDER_STATE | OLDER_DELTA), rest @ ..] = bytes {
+            return older_form(*form, rest).ok_or(DecodeError { at: bytes.len(), kind: DecodeErrorKind::TooShort });
+        }
+
+        let newer = |form: u8| DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(form & 0x0f) };
+        let Self { label, content } = Self::decode(bytes)?;
+        if let [form @ 0xD0..=0xDF, ..] = content {
+            return Err(newer(*form));
+        }
+        if label.is_empty() {
+            return Ok(((None, None), content));
+        }
+        let (scope, since) = label.split_first_chunk().ok_or(newer(FORMAT))?;
+        Ok(((Some(scope), (!since.is_empty()).then_some(since)), content))
+    }
+
     /// Like [`decode`](Self::decode), for bytes that begin with [`FORMAT`].
     fn verify(bytes: &'b [u8]) -> Result<Self, DecodeError> {
         let body = match bytes.split_last_chunk() {
@@ -63,4 +98,15 @@ impl<'b> Checked<'b> {
         let (label, content) = body[from.position()..].split_at(label_len);
         Ok(Self { label, content })
     }
+}
+
+/// Takes apart the bytes after the first one of a form without a check.
+fn older_form(form: u8, bytes: &[u8]) -> Option<(PageLabel<'_>, &[u8])> {
+    let (scope, rest) = bytes.split_first_chunk()?;
+    if form == OLDER_STATE {
+        return Some(((Some(scope), None), rest));
+    }
+    let (len, rest) = rest.split_first_chunk()?;
+    let (since, content) = rest.split_at_checked(u32::from_le_bytes(*len) as usize)?;
+    Some(((Some(scope), Some(since)), content))
 }

@@ -132,6 +132,23 @@ fn edits_under_the_id_of_the_node_are_kept_or_refused() {
 }
 
 #[test]
+fn what_a_page_of_the_last_release_has_saved_is_merged() {
+    use base64::Engine as _;
+
+    let saved: serde_json::Value =
+        serde_json::from_str(include_str!("../../../crdt-wasm/npm/test/releases/90405b1/bytes.json")).unwrap();
+    let [half, since, whole] = ["half", "since", "whole"]
+        .map(|name| base64::prelude::BASE64_STANDARD.decode(saved[name].as_str().unwrap()).unwrap());
+    let node = Node::<Document>::open(MemoryStorage::new(), Config::new(crdt_sync::ScopeId::named("sample"))).unwrap();
+
+    assert_matches!(refusal(node.merge(&since).wait()), ParcelError::Early(_));
+    assert!(node.merge(half).wait().unwrap());
+    assert!(node.merge(since).wait().unwrap());
+    assert!(!node.merge(&whole).wait().unwrap());
+    assert_eq!(node.read_causal(Causal::encode), whole[17..]);
+}
+
+#[test]
 fn unfit_bytes_change_nothing() {
     let limits =
         Limits { frame_bytes_max: 64 << 10, record_bytes_max: 16 << 10, flush_bytes: 4_000, ..Limits::default() };

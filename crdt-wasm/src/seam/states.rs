@@ -1,10 +1,10 @@
 //! The exported functions that encode and merge states and deltas, for the application's own transports.
 
+use crdt_sync::crdt_core::internal::Checked;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with};
 use super::answer::{bytes, done};
-use crate::merge::Carried;
 use crate::rows;
 
 /// Encodes the bare state.
@@ -22,7 +22,7 @@ pub fn encode(doc: u32) -> Vec<u8> {
 /// Answers the bare state in the bytes of `encode`, of a copy or of a version.
 #[wasm_bindgen]
 pub fn bare_state(encoded: &[u8]) -> Vec<u8> {
-    bytes(|out| Ok(out.raw(Carried::read(encoded)?.content)))
+    bytes(|out| Ok(out.raw(Checked::decode_of_page(encoded)?.1)))
 }
 
 /// Answers the digests of the dots and of the content, by which replicas compare their states.

@@ -68,7 +68,7 @@ impl<S: Data> Node<S> {
             return Err(ParcelError::TooLarge { allowed });
         }
 
-        let Checked { label, content } = Checked::decode(bytes).map_err(ParcelError::Undecodable)?;
+        let ((scope, since), content) = Checked::decode_of_page(bytes).map_err(ParcelError::Undecodable)?;
         let limits = DecodeLimits { seed: self.read_causal(Causal::hash_seed), ..DecodeLimits::of_len(content.len()) };
         let offer = match Causal::<S>::decode_within(content, limits) {
             Err(DecodeError { kind: DecodeErrorKind::OtherForm, .. }) => {
@@ -76,7 +76,14 @@ impl<S: Data> Node<S> {
             }
             state => state.map(|state| offer_of_state(state.into_delta())),
         };
-        self.merge_offer(with_label(offer.map_err(ParcelError::Undecodable)?, label)?)
+        let mut offer = offer.map_err(ParcelError::Undecodable)?;
+
+        offer.scope = scope.copied().map(ScopeId::from_bytes);
+        if let Some(since) = since {
+            // A page spells a set of dots as a delta without entries.
+            offer.since = Some(Delta::<Document>::decode(since).map_err(ParcelError::Undecodable)?.own().clone());
+        }
+        self.merge_offer(offer)
     }
 
     fn merge_offer(&self, offer: Offer<Erased>) -> Result<Pending<DotSet>, ParcelError> {
@@ -120,21 +127,6 @@ fn offer_of_state<S: Data>(whole: Delta<S>) -> Offer<Erased> {
 
 fn offer_of_delta<S: Data>(delta: Delta<S>) -> Offer<Erased> {
     Offer { delta: Erased::from_delta(delta), scope: None, since: None }
-}
-
-/// Adds what a page has written into the label of its bytes: the scope, and for a delta the dots that it builds on.
-fn with_label(mut offer: Offer<Erased>, label: &[u8]) -> Result<Offer<Erased>, ParcelError> {
-    if label.is_empty() {
-        return Ok(offer);
-    }
-
-    let (scope, since) = label.split_first_chunk().ok_or(ParcelError::Foreign)?;
-    offer.scope = Some(ScopeId::from_bytes(*scope));
-    if !since.is_empty() {
-        // A page spells a set of dots as a delta without entries.
-        offer.since = Some(Delta::<Document>::decode(since).map_err(ParcelError::Undecodable)?.own().clone());
-    }
-    Ok(offer)
 }
 
 fn has_merged_any(merged: Result<Pending<DotSet>, ParcelError>) -> Later<'static, Result<bool, Error>> {
