@@ -238,7 +238,7 @@ fn each_rule_gives_another_spelling() {
         let mut replica = Replica::<LwwMap<String, i64>>::new(1);
         for nth in 0..keys {
             let key = format!("{:x}", nth * step % keys);
-            let _ = replica.edit(|map| _ = map.insert(Timestamp::new(1_000 + nth, 0), key, 300 * nth as i64));
+            let _ = replica.edit(|map| map.insert(Timestamp::new(1_000 + nth, 0), key, 300 * nth as i64));
         }
         reached.extend(try_value(&replica.state));
     }
@@ -278,7 +278,7 @@ fn columns_of_each_type_of_value() {
     for values in columns {
         let mut register = Causal::<MvRegister<Value>>::new();
         for (number, value) in (1..).zip(values) {
-            register.merge(Replica::<MvRegister<Value>>::new(number).edit(|at| _ = at.write(value)));
+            register.merge(Replica::<MvRegister<Value>>::new(number).edit(|at| at.write(value)));
         }
         try_value(&register);
     }

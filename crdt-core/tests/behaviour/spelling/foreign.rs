@@ -66,7 +66,7 @@ impl DotStore for Padded {
 #[test]
 fn a_store_of_the_user_has_one_spelling_whatever_its_reader_takes() {
     let mut replica = Replica::<Padded>::new(1);
-    let delta = replica.edit(|flag| _ = flag.put(()));
+    let delta = replica.edit(|flag| flag.put(()));
     try_value(&delta);
 
     let mut bytes = replica.state.encode();
