@@ -93,6 +93,7 @@ impl VersionVector {
         A::tick(replica, count)
     }
 
+    #[inline]
     fn count_one(&mut self, replica: ReplicaId) -> u64 {
         self.recent = self.position(replica);
         match self.entries.get_mut(self.recent) {

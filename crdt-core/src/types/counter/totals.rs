@@ -129,6 +129,11 @@ pub(super) struct Row<T> {
 }
 
 impl<T> Row<T> {
+    #[cfg(test)]
+    pub(super) fn of(total: T) -> Self {
+        Self { replica: ReplicaId::from_u128(1), counter: 0, total }
+    }
+
     #[inline]
     fn key(&self) -> (ReplicaId, u64) {
         (self.replica, self.counter)
@@ -291,7 +296,17 @@ impl<T: Total> Totals<T> {
     }
 
     /// What a replica has counted.
+    #[inline]
     pub(super) fn of(&self, replica: ReplicaId) -> T {
+        // A writer asks before each increment. Its row then lies where `alone_mut` looks first.
+        let is_its = |row: &&Row<T>| row.key() == (replica, 0);
+        match self.rows.last().filter(is_its).or_else(|| self.rows.get(self.recent).filter(is_its)) {
+            Some(alone) => alone.total.clone(),
+            None => self.join_rows_of(replica),
+        }
+    }
+
+    fn join_rows_of(&self, replica: ReplicaId) -> T {
         let mut total = T::default();
         for row in self.rows_of(replica) {
             total.join(&row.total);

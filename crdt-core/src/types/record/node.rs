@@ -351,6 +351,7 @@ impl<S: DotStore> DotStore for Box<S> {
     const HAS_RED: bool = S::HAS_RED;
     const HAS_DEADLINES: bool = S::HAS_DEADLINES;
     const HOLDS_MARKS: bool = S::HOLDS_MARKS;
+    const CHECKS_SPELLING: bool = S::CHECKS_SPELLING;
 
     crate::types::apply::plain_methods!();
 

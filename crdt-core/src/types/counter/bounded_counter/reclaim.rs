@@ -130,18 +130,21 @@ mod tests {
 
     #[test]
     fn a_row_has_one_spelling() {
+        use crate::types::counter::totals::Row;
+
         let ids = Ids::default();
-        let written = |row: &Rights| {
+        let written = |row: &Row<Rights>| {
             let mut to = Encoder::new(&ids);
             Rights::write_column(&[row], &mut to);
             to.into_bytes()
         };
         let is_read = |pairs: [(u8, &[u8]); 2]| {
-            let mut bytes = written(&Rights::default());
+            let mut bytes = written(&Row::of(Rights::default()));
             *bytes.last_mut().unwrap() = 2;
             pairs.iter().for_each(|(id, amount)| bytes.extend([*id; 16].iter().chain(*amount)));
-            let rows = Rights::read_column(1, &mut Decoder::new(&bytes, &ids));
-            rows.inspect(|rows| assert_eq!(written(&rows[0]), bytes)).is_ok()
+            let mut rows = [Row::of(Rights::default())];
+            let read = Rights::read_column(&mut rows, &mut Decoder::new(&bytes, &ids));
+            read.inspect(|()| assert_eq!(written(&rows[0]), bytes)).is_ok()
         };
 
         assert!(is_read([(2, &[5]), (1, &[0, 5])]) && is_read([(1, &[0, 5]), (2, &[0, 5])]));
