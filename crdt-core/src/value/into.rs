@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
 
 use super::{Element, Fields, Float, Value};
 use crate::ReplicaId;
@@ -84,5 +85,8 @@ by_from! {
     Box<str>: &str, String;
     Vec<u8>: &[u8], &str, String;
     ReplicaId: uuid::Uuid;
+    uuid::Uuid: ReplicaId;
+    IpAddr: Ipv4Addr, Ipv6Addr;
+    SocketAddr: SocketAddrV4, SocketAddrV6;
     Value: (), bool, u8, u16, u32, u64, usize, i8, i16, i32, i64, i128, Float, char, &str, String, Vec<u8>, Fields;
 }

@@ -25,6 +25,9 @@ pub(crate) struct Spell {
     pub(crate) sorts_hash_sets: bool,
 }
 
+/// The name of a newtype within which hash sets are sorted.
+pub(super) const SORTED: &str = "CrdtSorted";
+
 pub(crate) const STRUCT: &str = "\0struct";
 
 /// Returns whether a text of this type stands for a [`Float`].
@@ -131,8 +134,12 @@ impl ser::Serializer for Spell {
         Ok(Value::Text(variant.to_owned()))
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, item: &T) -> Result<Value, ConvertError> {
-        item.serialize(self)
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        name: &'static str,
+        item: &T,
+    ) -> Result<Value, ConvertError> {
+        item.serialize(Self { sorts_hash_sets: self.sorts_hash_sets || name == SORTED, ..self })
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(

@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::READS_AS_ANOTHER;
 use super::read::Read;
-use super::spell::Spell;
+use super::spell::{SORTED, Spell};
 use crate::Value;
 use crate::data::convert_error::ConvertError;
 use crate::value::{Element, IntoElement, Unreadable};
@@ -44,6 +44,7 @@ use crate::value::{Element, IntoElement, Unreadable};
 ///
 /// **Stored** like a [`Custom`](crate::Custom) type, so a page reads it as plain data. Hash maps and hash sets are sorted, so
 /// equal values have equal bytes. An edit refuses a value that does not read back as an equal one, such as one with a NaN.
+/// Other replicas read `-0.0` as `0.0`. A hash set is not sorted where serde buffers it, as in a flattened enum.
 ///
 /// **Compared** by the stored [`Value`], which stays as its writer has encoded it. So the type may gain a field with
 /// `#[serde(default)]`, and an older program passes on the fields that it does not know. But a value that another program
@@ -162,12 +163,15 @@ impl<T> fmt::Debug for Serde<T> {
 
 impl<T: Serialize> Serialize for Serde<T> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        T::serialize(self, to)
+        to.serialize_newtype_struct(SORTED, &**self)
     }
 }
 
 impl<'de, T: Serialize + Deserialize<'de>> Deserialize<'de> for Serde<T> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        T::deserialize(from).map(Self::from)
+        #[derive(Deserialize)]
+        struct CrdtSorted<T>(T);
+
+        CrdtSorted::deserialize(from).map(|CrdtSorted::<T>(typed)| Self::from(typed))
     }
 }

@@ -102,3 +102,32 @@ fn a_value_stays_as_another_program_has_written_it() {
     assert_eq!(older.values()[0].zoom, 2.0);
     assert_eq!(older.encode(), bytes);
 }
+
+#[test]
+fn a_type_that_holds_itself_in_an_option_reads_back() {
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Chain(Option<Box<Chain>>);
+    impl crdt_core::Custom for Chain {}
+
+    let mut set = OrSet::<Chain>::new();
+    set.insert(&mut Writer::random(), Chain(Some(Box::new(Chain(None)))));
+    assert_eq!(Causal::decode(&set.encode()), Ok(set));
+}
+
+#[test]
+fn a_wrapped_hash_set_is_sorted_within_a_struct() {
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Item {
+        tags: Serde<std::collections::HashSet<u32>>,
+    }
+    impl crdt_core::Custom for Item {}
+
+    let [one, other] = [(); 2].map(|()| {
+        let mut set = OrSet::<Item>::new();
+        let tags = std::collections::HashSet::from_iter(0..20).into();
+        set.insert(&mut Writer::new(ReplicaId::from_u128(1)), Item { tags });
+        set
+    });
+    assert_eq!(one.encode(), other.encode());
+    assert_eq!(Causal::decode(&one.encode()), Ok(other));
+}

@@ -149,7 +149,12 @@ impl<'de> Deserializer<'de> for Item<'_, '_> {
     /// A list that was put around the content of `Some` stays on it. No such value is written back alike.
     #[inline]
     fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Declined> {
-        if self.take(NULL) { visitor.visit_none() } else { visitor.visit_some(self) }
+        if self.take(NULL) {
+            return visitor.visit_none();
+        }
+        // This consumes no byte, so only the levels end a type that holds itself.
+        self.levels = self.levels.checked_sub(1).ok_or(Declined)?;
+        visitor.visit_some(self)
     }
 
     #[inline]

@@ -167,8 +167,9 @@ impl<'s, S: Sink> Serializer for Walk<'s, S> {
         self.serialize_str(variant)
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, item: &T) -> Outcome {
-        item.serialize(self)
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, name: &'static str, item: &T) -> Outcome {
+        // Only the general path sorts hash sets.
+        if name == crate::data::custom::spell::SORTED { Err(Declined) } else { item.serialize(self) }
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
