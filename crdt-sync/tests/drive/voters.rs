@@ -43,6 +43,11 @@ fn of_two_operators_one_replaces_the_dead_voter_and_the_other_is_told() {
     new.change_voters(&old, &wishes[won], LONG).wait().unwrap();
     assert_eq!(new.electorate().unwrap().revision, 2, "a repeated call changes nothing");
     assert_eq!(new.read_at(Level::quorum(), LONG, |board| board.notes().len()).wait().unwrap().value, 1);
+
+    // A state that has seen all edits and holds none would remove the voters, too.
+    let emptied = crdt_core::Delta::retiring(new.read_causal(|state| state.seen().clone()), DotSet::new());
+    let refusal = new.merge(emptied).wait().unwrap_err();
+    assert_eq!(refusal.downcast_ref(), Some(&crdt_sync::sans_io::ParcelError::Reserved));
 }
 
 #[test]

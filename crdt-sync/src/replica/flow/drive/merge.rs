@@ -73,18 +73,18 @@ impl<S: Model> Replica<S> {
 
     /// Checks that a delta brings nothing that only servers may bring, and changes red data only by commits.
     fn check_rights_of(&self, delta: &S::Delta) -> Result<(), ParcelError> {
-        let removes_voters =
-            self.voting.has_order() && Electorate::is_removed_by::<S>(delta, &self.state, self.voting.group());
+        let moves = self.state.moves_of(delta);
+        let removed = self.state.restrict(&moves.removed);
+        let is_commit = |(writer, _, _)| is_group(self.config.scope, writer);
+        let removes_voters = moves.removed.runs().any(is_commit) && Electorate::is_written_by::<S>(&removed);
         if removes_voters || !self.view().unvouched([delta.own()]).is_empty() {
             return Err(ParcelError::Reserved);
         }
 
         // A delta does not say which of its edits has removed an entry. So any new commit in it may have.
-        let is_commit = |(writer, _, _)| is_group(self.config.scope, writer);
-        let moves = self.state.moves_of(delta);
         let writes_red = !delta.red_dots().intersection(&moves.added).runs().all(is_commit);
         let has_commit = delta.own().difference(self.journal.received()).runs().any(is_commit);
-        let removes_red = !has_commit && !self.state.restrict(&moves.removed).red_dots().is_empty();
+        let removes_red = !has_commit && !removed.red_dots().is_empty();
         if writes_red || removes_red { Err(ParcelError::Refused(EditError::Red)) } else { Ok(()) }
     }
 }
