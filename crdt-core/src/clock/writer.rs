@@ -57,8 +57,8 @@ pub struct Writer {
     /// `None` until the writer leaves its first lane.
     lanes: Option<Box<Lanes>>,
     mode: Mode,
-    /// The time of the latest write to a last-writer-wins register.
-    stamp: Timestamp,
+    /// The millisecond of the latest write to a last-writer-wins register, and the timestamp that it got.
+    written: (u64, Timestamp),
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -108,7 +108,13 @@ impl Writer {
     }
 
     const fn with_mode(id: ReplicaId, last: u64, mode: Mode) -> Self {
-        Self { id, progress: Progress { dots: last, totals: [0; 2] }, lanes: None, mode, stamp: Timestamp::new(0, 0) }
+        Self {
+            id,
+            progress: Progress { dots: last, totals: [0; 2] },
+            lanes: None,
+            mode,
+            written: (u64::MAX, Timestamp::MAX),
+        }
     }
 
     /// Returns whether this writer is for edits in one order.
@@ -134,7 +140,7 @@ impl Writer {
         }
     }
 
-    /// Returns the dots in `seen` that carry this writer's id although this writer did not issue them. If there are
+    /// Returns the dots in `seen` that carry this writer's [`id`](Self::id) although this writer did not issue them. If there are
     /// any, somebody else writes under the same id: a clone, a restored backup or a forger.
     ///
     /// Then continue with a fresh id. What the other one wrote stays, as the edits of another replica.
@@ -205,11 +211,14 @@ impl Writer {
         }
     }
 
-    /// Returns the timestamp for a write at the time `now`. Writes in one millisecond keep their order.
+    /// Returns the timestamp for a write at the time `now`, which is at least `least`. Writes in one millisecond keep
+    /// their order.
     #[inline]
-    pub(crate) fn stamp(&mut self, now: Timestamp) -> Timestamp {
-        self.stamp = if now.ms() == self.stamp.ms() { now.max(self.stamp.after(1)) } else { now };
-        self.stamp
+    pub(crate) fn stamp(&mut self, now: Timestamp, least: Timestamp) -> Timestamp {
+        let (ms, latest) = self.written;
+        let past_latest = if now.ms() == ms { latest.after(1) } else { now };
+        self.written = (now.ms(), now.max(least).max(past_latest));
+        self.written.1
     }
 }
 

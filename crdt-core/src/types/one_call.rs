@@ -72,7 +72,7 @@ impl<T: Element> Causal<LwwRegister<T>> {
     /// # Panics
     /// As [`edit`](Self::edit), as for a value above 512 KiB. [`try_edit`](Self::try_edit) returns an error instead.
     pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl IntoElement<T>) -> Delta<LwwRegister<T>> {
-        let stamp = writer.stamp(now);
+        let stamp = writer.stamp(now, now);
         self.edit(writer, |register| register.write(stamp, value)).0
     }
 }
@@ -98,6 +98,6 @@ impl<T: Element> LwwRegister<T> {
     #[inline]
     pub fn write(&mut self, writer: &mut Writer, now: Timestamp, value: impl IntoElement<T>) -> Self {
         let past_present = self.stamp().map_or_default(|present| present.after(1));
-        self.write_alone(writer.stamp(now).max(past_present), writer.id(), value)
+        self.write_alone(writer.stamp(now, past_present), writer.id(), value)
     }
 }

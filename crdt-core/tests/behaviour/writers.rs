@@ -107,7 +107,10 @@ fn a_write_wins_over_what_its_register_has_whatever_the_clocks_say() {
     here.merge(there.write(&mut behind, Timestamp::new(5, 0), "second"));
     assert_eq!(here.get().unwrap(), "second");
 
-    // That register does not drag the writer's other ones along.
+    here.merge(LwwRegister::<String>::new().write(&mut behind, Timestamp::new(5, 0), "a third"));
+    assert_eq!(here.get().unwrap(), "a third");
+
+    // After that millisecond, the register does not drag the writer's other ones along.
     assert_eq!(
         LwwRegister::<u64>::new().write(&mut behind, Timestamp::new(6, 0), 1_u64).stamp(),
         Some(Timestamp::new(6, 0))
