@@ -95,7 +95,8 @@ impl<T: Element> Authors<T> {
 
 impl<T: Element> Edit<'_, GSet<T>> {
     /// Says that the writer's edits from here on are this user's, unless that is known; see [`Authors`]. It reads the whole set,
-    /// so call it only when the user or the replica id is new.
+    /// so call it only when the user or the replica id is new. A [`Writer::resume`](crate::Writer::resume) keeps its id,
+    /// and a new writer takes another one after it has edited a copy.
     pub fn sign_in(&mut self, user: impl Into<T>) {
         let user = user.into();
         let next = self.next_dot(1);

@@ -7,12 +7,15 @@ use std::time::Duration;
 use axum::Router;
 use axum::extract::State;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
-use axum::response::Response;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use crdt_sync::Limits;
 use crdt_sync::drive::{Error, ErrorKind, websocket};
 use crdt_sync::service::*;
 use futures_util::{SinkExt, StreamExt, TryStreamExt};
 use tokio::net::{TcpListener, UnixListener, UnixStream};
 use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 
 use super::config;
 use super::levels::voter_of;
@@ -23,10 +26,12 @@ fields! {
     struct Shared { names: OrSet<String>, hits: ExpiringMap<String, Counter> }
 }
 
-async fn accept(node: Node<Shared>, listener: UnixListener) -> io::Result<()> {
+async fn accept(node: Node<Shared>, listener: UnixListener) {
     loop {
-        let (stream, _) = listener.accept().await?;
-        tokio::spawn(node.link(stream));
+        match listener.accept().await {
+            Ok((stream, _)) => drop(tokio::spawn(node.link(stream))),
+            Err(_) => sleep(Duration::from_secs(1)).await,
+        }
     }
 }
 
@@ -34,8 +39,12 @@ async fn dial(node: Node<Shared>, path: &Path) -> io::Result<()> {
     node.link(UnixStream::connect(path).await?).await
 }
 
-async fn sync(State(node): State<Node<Shared>>, upgrade: WebSocketUpgrade) -> Response {
-    upgrade.on_upgrade(async move |socket: WebSocket| {
+async fn sync(State(node): State<Node<Shared>>, headers: HeaderMap, upgrade: WebSocketUpgrade) -> Response {
+    if headers.contains_key("origin") {
+        return StatusCode::FORBIDDEN.into_response(); // a web page
+    }
+    let bytes_max = Limits::default().frame_bytes_max;
+    upgrade.max_message_size(bytes_max).max_frame_size(bytes_max).on_upgrade(async move |socket: WebSocket| {
         let (sink, stream) = socket.split();
         let incoming = stream.try_filter_map(async |message| match message {
             Message::Binary(bytes) => Ok(Some(bytes)),
@@ -97,6 +106,12 @@ async fn all_calls_work_over_a_websocket_of_axum() {
     tokio::spawn(axum::serve(listener, router).into_future());
     let _link = websocket::connect(&ben, format!("ws://{address}/sync"));
     all_calls_work(&ada, &ben).await;
+
+    let mut of_page = format!("ws://{address}/sync").into_client_request().unwrap();
+    of_page.headers_mut().insert("origin", "https://elsewhere.example".parse().unwrap());
+    let stream = tokio::net::TcpStream::connect(address).await.unwrap();
+    let refusal = tokio_tungstenite::client_async(of_page, stream).await.unwrap_err();
+    assert!(refusal.to_string().contains("403"), "{refusal}");
 }
 
 #[tokio::test]

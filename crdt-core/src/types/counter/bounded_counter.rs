@@ -363,7 +363,8 @@ impl Edit<'_, BoundedCounter> {
         self.write(&|counter, me| counter.minted(me, amount))
     }
 
-    /// Gives `amount` rights of this replica to another one.
+    /// Gives `amount` rights of this replica to another one. Rights belong to an id, so a holder that edits several
+    /// objects needs a writer that [keeps its id](crate::Writer::resume).
     ///
     /// # Errors
     /// [`EditError::InsufficientRights`] or [`EditError::Overflow`]. Nothing changes.

@@ -76,8 +76,9 @@ impl<S: Data> Node<S> {
         link_bytes(self.core.driver(), Box::pin(stream))
     }
 
-    /// Like [`link`](Self::link), over a stream and a sink of messages, such as a WebSocket or two channels. Messages must
-    /// arrive whole, once and in order. After a loss, end the link and make a new one.
+    /// Like [`link`](Self::link), over a stream and a sink of messages, such as a WebSocket or two bounded channels. Messages
+    /// must arrive whole, once and in order. After a loss, end the link and make a new one. A sink that never waits
+    /// hides a slow peer, and grows without a limit.
     ///
     /// Messages have about 32 KiB at most, unless they hold a larger value or commit. None exceeds
     /// [`frame_bytes_max`](crate::Limits::frame_bytes_max). On a WebSocket, send each as a binary message. The other end

@@ -41,11 +41,12 @@ impl<S: Data> Node<S> {
     /// # Ok::<(), crdt_sync::drive::Error>(())
     /// ```
     ///
-    /// **Order.** A state can be merged at any time. A delta is refused until the node has what it builds on. A bare delta
+    /// **Order.** A state can be merged at any time. If it has merged deltas out of order, readers here see those edits
+    /// before their causes, too. A delta is refused until the node has what it builds on. A bare delta
     /// shows only the edits that it removes, and the earlier ones of its writers. Those of `deltaSince` name all.
     ///
     /// **Trust.** The sender has the rights of a client that may write: it can add or remove any data, except what belongs
-    /// to commits and voters. So authenticate it first.
+    /// to commits and voters. So authenticate it first. A node that knows no voters takes the commits in a state on trust.
     ///
     /// **The node's own edits.** If a state has more of them than the store, the node merges them, and goes on under a fresh
     /// id. If it has some that no peer has received yet, the node can't tell it from a later save of a restored store, and
