@@ -62,7 +62,7 @@ const SPECIFICATIONS = [
     calls: [call("increment", anyKey), call("increment", anyKey, fc.constantFrom(-1, 300)), call("delete", anyKey), call("clear")],
     check(map, edits) {
       const removes = (later, count) => later.method === "clear" || (later.method === "delete" && later.argument === count.argument);
-      const counts = {};
+      const counts = { __proto__: null };
       for (const { argument, amount = 1 } of surviving(edits, "increment", removes)) counts[argument] = (counts[argument] ?? 0) + amount;
       assert.deepEqual(map.snapshot(), counts);
     },

@@ -74,7 +74,7 @@ test("an OrSet finds, adds again and removes a whole float of Rust's", () => {
 test("a CounterMap exchanges counts and removals with Rust's map of counters", () => {
   const map = new CounterMap({ tea: 3, milk: 1, grüß: 2 });
   assert.deepEqual(exchange("CounterMap", map, () => map.decrement("milk", 5)), { grüß: 2, milk: 1 - 5, tea: 3 });
-  assert.deepEqual(map.snapshot(), { grüß: 2, milk: 1 - 5 + 100 });
+  assert.deepEqual(map.snapshot(), { __proto__: null, grüß: 2, milk: 1 - 5 + 100 });
 
   const other = new CounterMap({ tea: 3, salt: 2 });
   assert.deepEqual(exchange("CounterMap", other, () => other.delete("salt")), { tea: 3 });

@@ -71,6 +71,11 @@ test("the delta of a clock carries all events that came before it", () => {
   assert.equal(west.compare(north), "after");
 });
 
+test("a clock refuses to count for another replica", () => {
+  const clock = new VectorClock();
+  for (const given of ["alice", 2, null]) assertRefused(clock, () => clock.increment(given), "BAD_VALUE", /no argument/);
+});
+
 test("counters add up, and stay exact beyond 2^53", () => {
   const phone = new PnCounter();
   const laptop = new PnCounter();
@@ -134,10 +139,19 @@ test("a map counts under each key, and a removal spares concurrent counts", () =
   }
 });
 
+test("the snapshot of a map has only its keys, and is still plain data", () => {
+  const map = new CounterMap({ toString: 2 });
+  assert.deepEqual(["constructor", "__proto__", "toString"].map((key) => map.snapshot()[key]), [undefined, undefined, 2]);
+
+  map.increment("__proto__");
+  const json = '{"__proto__":1,"toString":2}';
+  for (const copy of [map.snapshot(), new CounterMap(map.snapshot()), new LwwRegister(map.snapshot())]) assert.equal(JSON.stringify(copy), json);
+});
+
 test("a constructor takes its initial content, or throws", () => {
   assert.deepEqual([...new OrSet(["tea", "milk"])], ["milk", "tea"]);
   assert.deepEqual([...new OrSet(new OrSet(new Set([7])))], [7]);
-  assert.deepEqual(new CounterMap(new CounterMap(new Map([["tea", -2]]))).snapshot(), { tea: -2 });
+  assert.deepEqual(new CounterMap(new CounterMap(new Map([["tea", -2]]))).snapshot(), { __proto__: null, tea: -2 });
   assert.deepEqual([new GCounter(3).value, new PnCounter(-3).value], [3, -3]);
   assert.deepEqual([new LwwRegister(null).value, new MvRegister([1]).snapshot()], [null, [[1]]]);
 
@@ -310,6 +324,15 @@ for (const [Type, edit] of EDITS) {
   test(`a structured clone of ${Type.name} or its delta throws, and names encode`, () => {
     const replica = new Type();
     for (const given of [replica, edit(replica)]) assert.throws(() => structuredClone(given), { name: "DataCloneError", message: /encode\(\)/ });
+  });
+
+  test(`JSON.stringify of a delta of ${Type.name} throws, and names encode`, () => {
+    assert.throws(() => JSON.stringify({ delta: edit(new Type()) }), { code: "BAD_VALUE", message: /encode\(\)/ });
+  });
+
+  test(`${Type.name} refuses a listener that is no function`, () => {
+    const replica = new Type();
+    for (const given of [5, undefined, null, {}]) assertRefused(replica, () => replica.subscribe(given), "BAD_VALUE", /a function/);
   });
 
   test(`${Type.name} refuses each other type by its name`, () => {

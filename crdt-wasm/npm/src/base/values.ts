@@ -63,7 +63,7 @@ export function encodeValue(value: Value, what = "value"): Bytes {
   }
 }
 
-/** The value that has these bytes, frozen. */
+/** The value that has these bytes. Its arrays and objects are frozen, which a `Uint8Array` cannot be. */
 export function decodeValue(bytes: Uint8Array): Value {
   const from = new Reader(bytes);
   const value = readValue(from);

@@ -1,3 +1,4 @@
+import { CrdtError } from "../base/errors.js";
 import type { Delta } from "./delta.js";
 import { readEntry } from "./entries.js";
 import * as raw from "./raw.js";
@@ -41,8 +42,14 @@ export class VectorClock extends Replica<Readonly<Record<string, number>>> {
     return decodeInto(new VectorClock(), bytes);
   }
 
-  /** Counts one event of this replica. The delta is the event's timestamp: the whole clock, as it is now. */
-  increment(): Delta<this> {
+  /**
+   * Counts one event of this replica. The delta is the event's timestamp: the whole clock, as it is now.
+   * @throws `BAD_VALUE` for any argument, such as the name of a replica.
+   */
+  increment(replica?: never): Delta<this> {
+    if (replica !== undefined) {
+      throw new CrdtError("BAD_VALUE", "increment takes no argument: a clock counts one event under its own replicaId");
+    }
     return this.edited(this.#core.increment());
   }
 

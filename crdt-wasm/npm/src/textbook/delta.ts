@@ -1,4 +1,5 @@
 import type { Bytes } from "../base/bytes.js";
+import { CrdtError } from "../base/errors.js";
 import { type Kind, NOT_CLONEABLE } from "./kind.js";
 import { type Parts, putParts } from "./tray.js";
 
@@ -28,6 +29,11 @@ export class Delta<R> {
   encode(): Bytes {
     this.putOnTray();
     return this.#kind.Core.encode_delta();
+  }
+
+  /** Keeps `JSON.stringify` from writing `{}`, which would lose the edit. @throws `BAD_VALUE` always. */
+  toJSON(): never {
+    throw new CrdtError("BAD_VALUE", "a delta has no JSON: send the bytes of encode(), or encode().toBase64()");
   }
 
   /** @internal The class whose edit this is. */

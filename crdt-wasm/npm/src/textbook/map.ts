@@ -23,7 +23,8 @@ const KIND = { name: "CounterMap", Core: raw.CounterMap };
  * laptop.get("tea");                  // 2: the removal had not seen these
  * ```
  *
- * The snapshot is an object with the count of each key, which is a bigint only if it is beyond 2^53.
+ * The snapshot is an object with the count of each key, which is a bigint only if it is beyond 2^53. It has no prototype, so a key
+ * such as `constructor` is absent until it is counted.
  */
 export class CounterMap
   extends Replica<Readonly<Record<string, number | bigint>>>
@@ -101,7 +102,7 @@ export class CounterMap
   /** @internal */
   protected override read(): Readonly<Record<string, number | bigint>> {
     const entries = takeList(this.#core.entries(), (from) => [readValue(from), readValue(from)]);
-    return Object.freeze(Object.fromEntries(entries));
+    return Object.freeze(Object.setPrototypeOf(Object.fromEntries(entries), null));
   }
 
   /** @internal */

@@ -41,8 +41,11 @@ export abstract class Replica<Snapshot> {
   }
 
   /**
-   * Returns the current content as frozen plain data. You get the same object (`===`) until the replica changes. This function and
+   * Returns the current content as plain data. You get the same object (`===`) until the replica changes. This function and
    * {@link subscribe} need no `this`, so you can pass them on as they are, for example to React's `useSyncExternalStore`.
+   *
+   * Arrays and objects are frozen, but a `Uint8Array` cannot be. Copy it before you change it: later reads return the same array, and
+   * would differ from the state. That also holds for `value`, `values` and iteration.
    */
   readonly snapshot = (): Snapshot => this.current();
 
@@ -51,9 +54,14 @@ export abstract class Replica<Snapshot> {
    * delta. After a merge that brought something new, it gets `undefined`. Some changes leave the content equal, such as adding an
    * element again, and must still be stored and sent.
    * @returns a function that removes the listener.
+   * @throws `BAD_VALUE` if the listener is no function.
    */
-  readonly subscribe: (listener: (delta: Delta<this> | undefined) => void) => () => void = (listener) =>
-    (this.#listeners ??= new Listeners()).add(listener);
+  readonly subscribe: (listener: (delta: Delta<this> | undefined) => void) => () => void = (listener) => {
+    if (typeof listener !== "function") {
+      throw new CrdtError("BAD_VALUE", `subscribe takes a function, but got ${describe(listener)}`);
+    }
+    return (this.#listeners ??= new Listeners()).add(listener);
+  };
 
   /**
    * Merges another replica, a delta, or the bytes that `encode` of either has returned.

@@ -51,6 +51,8 @@ visits.decrement();
 
 const clock = new VectorClock();
 export const order: Causality = clock.compare(clock.increment());
+// @ts-expect-error: it counts only its own events
+clock.increment("alice");
 // @ts-expect-error: no clock
 clock.compare(visits);
 
