@@ -66,18 +66,22 @@ async function bundled(contents) {
   return outputFiles[0].text;
 }
 
-test("React draws a set through useSyncExternalStore", async (context) => {
+test("React draws a set and a map through useSyncExternalStore", async (context) => {
   const program = await bundled(`
-    import { OrSet } from "crdt-wasm/textbook";
+    import { CounterMap, OrSet } from "crdt-wasm/textbook";
     import { useSyncExternalStore } from "react";
     import { createRoot } from "react-dom/client";
     const tags = new OrSet(["tea"]);
     const Tags = () => <button onClick={() => tags.add("milk")}>{useSyncExternalStore(tags.subscribe, tags.snapshot).join()}</button>;
-    createRoot(document.body).render(<Tags />);`);
+    const votes = new CounterMap();
+    const Votes = () => <button onClick={() => votes.increment("constructor")}>{useSyncExternalStore(votes.subscribe, votes.snapshot).constructor ?? "none"}</button>;
+    createRoot(document.body).render(<><Tags /><Votes /></>);`);
   const page = await emptyPage(context, undefined, { "/tags.js": program });
   await page.evaluate(() => import("/tags.js").then(() => {}));
   await page.getByText("tea", { exact: true }).click();
   await page.getByText("milk,tea").waitFor();
+  await page.getByText("none").click();
+  await page.getByText("1").waitFor();
   assert.deepEqual(browser.errors, []);
 });
 
@@ -95,7 +99,8 @@ async function startPollServer(context, origin, port = 0) {
   return { ...JSON.parse(line), stop: () => (child.kill(), exited) };
 }
 
-test("the guide's poll syncs tabs and browsers, and outlasts reloads and a restart of its server", async (context) => {
+/** Starts the guide's server, and a site with its script. `load` runs that in a page, and `open` in a new tab. */
+async function startPoll(context) {
   const programs = { "/empty.js": ";" };
   const site = await startSite(undefined, programs);
   context.after(site.stop);
@@ -103,19 +108,40 @@ test("the guide's poll syncs tabs and browsers, and outlasts reloads and a resta
   const server = await startPollServer(context, origin);
   programs["/poll.js"] = await bundled(guideCode("// poll.js").replace("8788", server.port));
 
-  const otherBrowser = await startBrowser();
-  context.after(() => otherBrowser.stop());
-
   async function load(page) {
     await page.goto(`${site.url}empty.js`);
     await page.evaluate(() => import("/poll.js").then(() => {}));
     return page;
   }
-  const vote = (page, answer) => page.locator("button", { hasText: answer }).dispatchEvent("click");
-  const shows = (page, text) => until(async () => (await page.locator("button").allTextContents()).join() === text, `shows ${text}`);
 
-  const home = await load(await browser.context.newPage());
-  const tab = await load(await browser.context.newPage());
+  async function open() {
+    const page = await browser.context.newPage();
+    context.after(() => page.close());
+    return load(page);
+  }
+  return { origin, server, load, open };
+}
+
+const vote = (page, answer) => page.locator("button", { hasText: answer }).dispatchEvent("click");
+const shows = (page, text) => until(async () => (await page.locator("button").allTextContents()).join() === text, `shows ${text}`);
+
+/** Joins the poll without a page. `votes` has all that the server has sent. */
+async function joinPoll(context, { origin, server }) {
+  const socket = new WebSocket(`ws://127.0.0.1:${server.port}/votes`, { origin });
+  context.after(() => socket.terminate());
+  const votes = new CounterMap();
+  socket.on("message", (bytes) => votes.merge(bytes));
+  await once(socket, "message");
+  return { socket, votes };
+}
+
+test("the guide's poll syncs tabs and browsers, and outlasts reloads and a restart of its server", async (context) => {
+  const { origin, server, load, open } = await startPoll(context);
+  const otherBrowser = await startBrowser();
+  context.after(() => otherBrowser.stop());
+
+  const home = await open();
+  const tab = await open();
   const away = await load(await otherBrowser.context.newPage());
   await vote(home, "tea");
   await vote(away, "tea");
@@ -132,7 +158,52 @@ test("the guide's poll syncs tabs and browsers, and outlasts reloads and a resta
   await startPollServer(context, origin, server.port);
   for (const page of [home, tab, away]) await shows(page, "tea: 3,coffee: 2");
   assert.deepEqual([...browser.errors, ...otherBrowser.errors], []);
-  await Promise.all([home.close(), tab.close()]);
+});
+
+test("the guide's poll draws a count beyond 2^53, also after a reload", async (context) => {
+  const poll = await startPoll(context);
+  const page = await poll.open();
+  const { socket } = await joinPoll(context, poll);
+  socket.send(new CounterMap({ tea: Number.MAX_SAFE_INTEGER }).encode());
+  await vote(page, "tea");
+  await shows(page, `tea: ${2n ** 53n},coffee: 0`);
+
+  await shows(await poll.load(page), `tea: ${2n ** 53n},coffee: 0`);
+  assert.deepEqual(browser.errors, []);
+});
+
+test("the guide's poll forwards a vote that another tab has only saved", async (context) => {
+  const poll = await startPoll(context);
+  const page = await poll.open();
+  const { votes } = await joinPoll(context, poll);
+
+  // Once this vote has arrived, the page is connected.
+  await vote(page, "tea");
+  await until(() => votes.has("tea"));
+
+  const tab = await browser.context.newPage();
+  await tab.goto(page.url());
+  await tab.evaluate((saved) => localStorage.setItem("votes", saved), new CounterMap({ coffee: 1 }).encode().toBase64());
+  await tab.close();
+  await until(() => votes.has("coffee"));
+});
+
+test("the guide's poll reports and keeps an unreadable save, and saves new votes", async (context) => {
+  const { server, load, open } = await startPoll(context);
+  await server.stop();
+  const page = await open();
+  const logged = [];
+  page.on("console", (message) => logged.push(message.text()));
+
+  const unreadable = { votes: '{"tea":1}', "votes+": "AAAA" };
+  await page.evaluate((saves) => void Object.assign(localStorage, saves), unreadable);
+  await vote(await load(page), "tea");
+  await shows(await load(page), "tea: 1,coffee: 0");
+
+  const saves = await page.evaluate(() => ({ ...localStorage }));
+  assert.partialDeepStrictEqual(saves, unreadable);
+  assert.ok(logged.some((text) => text.startsWith("votes ")), "the console names the save");
+  assert.deepEqual(browser.errors, []);
 });
 
 test("the guide's server listens on loopback, and drops a socket that sends what it must not take", async (context) => {
@@ -153,11 +224,18 @@ test("the guide's server listens on loopback, and drops a socket that sends what
   const longKey = (letter) => new CounterMap().increment(letter.repeat(400_000)).encode();
 
   await untilDropped([new CounterMap({ tea: 1 }).encode(), "no bytes of a map"]);
-  await untilDropped([new Uint8Array(2 << 20)]);
+  await untilDropped([new Uint8Array(3 << 20)]);
   assert.equal((await untilDropped([], "/others")).size, 0);
   assert.equal((await untilDropped([], "/votes", "https://example.org")).size, 0);
 
   for (const letter of "abcd") await untilDropped([longKey(letter), "the end"]);
-  const keys = Object.keys((await untilDropped(["the end"])).snapshot());
-  assert.deepEqual(keys.map((key) => key.slice(0, 3)), ["aaa", "bbb", "ccc", "tea"], "a full room takes no more");
+  await untilDropped([new CounterMap({ milk: 1 }).encode(), "the end"]);
+  const room = await untilDropped(["the end"]);
+  const keysOf = (map) => Object.keys(map.snapshot()).map((key) => key.slice(0, 4));
+  assert.deepEqual(keysOf(room), ["aaaa", "bbbb", "milk", "tea"], "a room takes only what fits");
+
+  await server.stop();
+  await startPollServer(context, pageOrigin, server.port);
+  await untilDropped([room.encode(), "the end"]);
+  assert.deepEqual(keysOf(await untilDropped(["the end"])), keysOf(room), "a page can bring the room back");
 });
