@@ -15,7 +15,6 @@
 //! ```
 
 use core::ops::Range;
-use std::assert_matches;
 
 use crdt_sync::crdt_core::changes::{Change, Observed, Path, Step};
 use crdt_sync::crdt_core::clocks::{Dot, DotSet};
@@ -298,7 +297,8 @@ impl Doc {
             }
             Ok(())
         });
-        assert_matches!(edited, Ok(_), "an overwrite waits only if nothing can refuse it");
+        // Printing the result would link the formatting of all values, floats too, into each page.
+        assert!(edited.is_ok(), "an overwrite waits only if nothing can refuse it");
 
         for overwrite in &made[made_before..] {
             self.note_overwrite(overwrite);
