@@ -375,7 +375,10 @@ impl<S: DotStore> Canonical for Delta<S> {
         if self.only_adds() {
             return write(Form::Additions, ids_of(&self.own), |to| self.entries.write(to, self.own.seed()));
         }
-        write(Form::Delta, ids_of(&self.own).chain(ids_of(&self.retired)), |to| {
+
+        // Mostly a writer retires only its own dots, and one id needs no sorting.
+        let others = ids_of(&self.retired).filter(|id| self.own.row(*id).is_none());
+        write(Form::Delta, ids_of(&self.own).chain(others), |to| {
             to.dot_set(&self.own);
             to.dot_set(&self.retired);
             self.entries.write(to, self.own.seed());

@@ -1,6 +1,6 @@
 // says: VersionVector` counts for a replica, with `increment`
 // says: PnCounter` counts for a replica, with `increment`
-// says: write `clock.increment(id)`, `counter.increment(id, 1)?`
+// says: write `clock.increment(&mut me)`, `counter.increment(&mut me, 1)?`
 // says: versions are compared with `compare`
 // says: GCounter` has no operations to apply
 // says: other replicas call `merge` with the delta
