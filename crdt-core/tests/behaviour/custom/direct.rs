@@ -228,21 +228,34 @@ fn a_standard_type_takes_only_the_value_that_it_is_encoded_as() {
 
 #[test]
 fn the_limits_are_those_of_values() {
-    let nested = |lists| (0..lists).fold(Nasty::Unit, |inner, _| Nasty::List(vec![inner]));
+    /// With all the variants of `Nasty`, each level takes 80 kB of stack in the build of the tests.
+    #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    enum Deep {
+        Unit,
+        List(Vec<Deep>),
+    }
+    impl Custom for Deep {}
+
+    let nested = |lists| (0..lists).fold(Deep::Unit, |inner, _| Deep::List(vec![inner]));
+    for item in [nested(32), nested(33)] {
+        assert_weighed_as_value(&item);
+        assert_written_as_values(&[item]);
+    }
+
     let text = |len| Nasty::Text("a".repeat(len));
     let long_list = Nasty::List(vec![Nasty::Wide(u128::MAX, i128::MIN); 200]);
-    for item in [nested(32), nested(33), text(VALUE_BYTES_MAX), text(VALUE_BYTES_MAX + 1), long_list] {
+    for item in [text(VALUE_BYTES_MAX), text(VALUE_BYTES_MAX + 1), long_list] {
         assert_weighed_as_value(&item);
         assert_written_as_values(&[item]);
     }
 
     // A set takes one level, and each of these lists two. So 32 are one level too many.
-    let mut set = OrSet::<Nasty>::new();
+    let mut set = OrSet::<Deep>::new();
     let _ = set.edit(&mut writer(), |set| set.insert(nested(31)));
     let bytes = set.encode();
     let (start, unit) = bytes.split_at(bytes.len() - b"\x06\x04Unit".len());
-    assert!(assert_read_as_values::<Nasty>(&bytes));
-    assert!(!assert_read_as_values::<Nasty>(&[start, b"\x09\x01\x04List\x08\x01", unit].concat()));
+    assert!(assert_read_as_values::<Deep>(&bytes));
+    assert!(!assert_read_as_values::<Deep>(&[start, b"\x09\x01\x04List\x08\x01", unit].concat()));
 }
 
 #[test]
