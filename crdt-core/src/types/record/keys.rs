@@ -75,7 +75,7 @@ impl<K: Name> Nodes<K> {
     /// Returns each name with the kind of its value, in that order. The value of a created key may be empty.
     pub(crate) fn keys_and_kinds(&self) -> Vec<(&K, Kind)> {
         let mut keys = Vec::new();
-        for (_, key, node) in self.nodes.slots() {
+        for (key, node) in self.nodes.sorted() {
             if self.shows(key, node) {
                 keys.push((key, node.kind()));
             }
@@ -91,13 +91,15 @@ impl<K: Name> Nodes<K> {
                 keys.extend(Kind::KNOWN.iter().filter(is_empty).map(|kind| (key, *kind)));
             }
         }
-        keys.order();
+        for kinds_of_one in keys.chunk_by_mut(|one, other| one.0 == other.0) {
+            kinds_of_one.order();
+        }
         keys
     }
 }
 
 impl DocumentMap {
-    /// Iterates over the keys in ascending order, each with the kind of its value. Sorts first.
+    /// Iterates over the keys in ascending order, each with the kind of its value.
     pub fn keys(&self) -> impl ExactSizeIterator<Item = (&Value, Kind)> {
         self.keys_and_kinds().into_iter()
     }
