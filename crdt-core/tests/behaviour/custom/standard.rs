@@ -118,13 +118,13 @@ fn a_type_that_holds_itself_in_an_option_reads_back() {
 fn a_wrapped_hash_set_is_sorted_within_a_struct() {
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     struct Item {
-        tags: Serde<std::collections::HashSet<u32>>,
+        tags: Serde<HashSet<u32>>,
     }
     impl crdt_core::Custom for Item {}
 
     let [one, other] = [(); 2].map(|()| {
         let mut set = OrSet::<Item>::new();
-        let tags = std::collections::HashSet::from_iter(0..20).into();
+        let tags = HashSet::from_iter(0..20).into();
         set.insert(&mut Writer::new(ReplicaId::from_u128(1)), Item { tags });
         set
     });
