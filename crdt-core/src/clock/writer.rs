@@ -61,9 +61,12 @@ pub struct Writer {
     written: (u64, Timestamp),
 }
 
-#[derive(Clone, Copy, PartialEq)]
+type ChangeLane = fn(&mut Writer, &mut dyn Iterator<Item = ReplicaId>, &dyn Fn(ReplicaId) -> Progress);
+
+#[derive(Clone, Copy)]
 enum Mode {
-    IdForEachObject,
+    /// It holds the function, so that a program without such a writer, as a page, does not link that.
+    IdForEachObject(ChangeLane),
     OneId,
     InOrder,
 }
@@ -82,7 +85,7 @@ impl Writer {
     /// Makes a writer that has not edited yet. The id must be fresh: never used by another writer.
     #[must_use]
     pub const fn new(id: ReplicaId) -> Self {
-        Self::with_mode(id, 0, Mode::IdForEachObject)
+        Self::with_mode(id, 0, Mode::IdForEachObject(Self::change_lane))
     }
 
     /// Makes a writer that keeps one id, and continues after `last`, the highest counter that may have been issued
@@ -176,7 +179,7 @@ impl Writer {
 
     /// Stays with the chosen id, for an edit in several steps whose dots the state sees only at the end.
     pub(crate) fn keep_id(&mut self) {
-        if self.mode == Mode::IdForEachObject {
+        if let Mode::IdForEachObject(_) = self.mode {
             self.mode = Mode::OneId;
         }
     }
@@ -188,12 +191,10 @@ impl Writer {
         ids: impl FnOnce() -> I,
         seen: impl Fn(ReplicaId) -> Progress,
     ) {
-        if self.mode != Mode::IdForEachObject {
-            return;
-        }
+        let Mode::IdForEachObject(change_lane) = self.mode else { return };
         let stays = if self.progress.is_zero() { self.lanes.is_none() } else { seen(self.id).covers(self.progress) };
         if !stays {
-            self.change_lane(&mut ids(), &seen);
+            change_lane(self, &mut ids(), &seen);
         }
     }
 

@@ -57,7 +57,7 @@ impl<T> Ordered<T> {
     }
 
     /// Costs a look at each chunk.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn len(&self) -> usize {
         self.before().iter().map(|chunk| chunk.len()).sum::<usize>() + self.last.len()
     }
@@ -81,13 +81,13 @@ impl<T> Ordered<T> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn iter(&self) -> Items<'_, T> {
         Items { front: [].iter(), chunks: self.before().iter(), back: self.last.iter() }
     }
 
     /// All items, if they lie in one chunk.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn as_slice(&self) -> Option<&[T]> {
         self.before.is_none().then(|| self.last.as_slice())
     }
@@ -167,7 +167,7 @@ impl<T> Ordered<T> {
     }
 
     /// An item with this key, or where it would go. In a long list, the place `recent` is tried first. It need not be valid.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn find_key<K: Ord>(&self, wanted: K, recent: At, key: impl Fn(&T) -> K) -> At {
         match self.as_slice() {
             // Counting takes no branch that depends on the keys.
@@ -401,7 +401,7 @@ impl<'o, T> Iterator for Items<'o, T> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline)]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.front.len() + self.back.len(), None)
     }

@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Deref;
 
+use crate::collections::sort::Sort as _;
 use crate::{EditError, Value};
 
 /// The fields of a [`Value::Record`]: named values, sorted by name, each name once.
@@ -28,7 +29,7 @@ impl Fields {
     /// [`EditError::NameTwice`] if two fields have the same name.
     pub fn new<N: Into<String>>(fields: impl IntoIterator<Item = (N, Value)>) -> Result<Self, EditError> {
         let mut fields: Vec<(String, Value)> = fields.into_iter().map(|(name, value)| (name.into(), value)).collect();
-        fields.sort_unstable_by(|left, right| left.0.cmp(&right.0));
+        fields.order_by(|left, right| left.0.cmp(&right.0));
         Self::ascending(fields).ok_or(EditError::NameTwice)
     }
 

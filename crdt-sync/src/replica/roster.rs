@@ -566,8 +566,9 @@ impl Roster {
     /// Returns the retired replicas that were added, or whose last counter rose, after the change with this number.
     pub(crate) fn retired_since(&self, change: u64) -> Vec<(ReplicaId, u64)> {
         let later = self.changes.range(change.saturating_add(1)..);
-        let rows: BTreeMap<ReplicaId, u64> =
-            later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))).collect();
+        // Collecting a map would link a sort into each page.
+        let mut rows = BTreeMap::new();
+        rows.extend(later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))));
         rows.into_iter().collect()
     }
 

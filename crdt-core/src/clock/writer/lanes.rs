@@ -34,6 +34,7 @@ impl Progress {
 /// The lanes that a writer has left. The entry of the lane that it is in may be out of date.
 pub(super) struct Lanes {
     first: ReplicaId,
+    first_progress: Progress,
     left: ById<Progress>,
     /// How many ids were derived from the first one.
     derived: u64,
@@ -41,7 +42,7 @@ pub(super) struct Lanes {
 
 impl Lanes {
     pub(super) fn new(first: ReplicaId) -> Self {
-        Self { first, left: ById::with_seed(0), derived: 0 }
+        Self { first, first_progress: Progress::default(), left: ById::with_seed(0), derived: 0 }
     }
 
     pub(super) fn first_id(&self) -> ReplicaId {
@@ -50,14 +51,16 @@ impl Lanes {
 
     /// Returns how far the first lane had got when it was left.
     pub(super) fn first_progress(&self) -> Progress {
-        self.left.get(self.first).copied().unwrap_or_default()
+        self.first_progress
     }
 
     pub(super) fn leave(&mut self, id: ReplicaId, progress: Progress) {
+        if id == self.first {
+            self.first_progress = progress;
+        }
         if self.left.len() >= LANES_MAX && self.left.get(id).is_none() {
-            let kept = self.first_progress();
             self.left = ById::with_seed(0);
-            self.left.push(self.first, kept);
+            self.left.push(self.first, self.first_progress);
         }
         *self.left.entry(id) = progress;
     }

@@ -126,7 +126,9 @@ impl Export<'_> {
             .marks
             .iter()
             .flat_map(|mark| [(mark.range.end, mark.key, None), (mark.range.start, mark.key, Some(mark.value))]);
-        let mut ends = ends.collect::<BTreeSet<_>>().into_iter().peekable();
+        let mut ends = Vec::from_iter(ends);
+        crate::collections::sort::Sort::order(&mut ends[..]);
+        let mut ends = ends.into_iter().peekable();
         let mut embeds = passage.embeds.iter().peekable();
         let mut open = BTreeMap::new();
         let mut blocks = Vec::new();
