@@ -61,12 +61,9 @@ pub struct Writer {
     written: (u64, Timestamp),
 }
 
-type ChangeLane = fn(&mut Writer, &mut dyn Iterator<Item = ReplicaId>, &dyn Fn(ReplicaId) -> Progress);
-
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 enum Mode {
-    /// It holds the function, so that a program without such a writer, as a page, does not link that.
-    IdForEachObject(ChangeLane),
+    IdForEachObject,
     OneId,
     InOrder,
 }
@@ -85,7 +82,7 @@ impl Writer {
     /// Makes a writer that has not edited yet. The id must be fresh: never used by another writer.
     #[must_use]
     pub const fn new(id: ReplicaId) -> Self {
-        Self::with_mode(id, 0, Mode::IdForEachObject(Self::change_lane))
+        Self::with_mode(id, 0, Mode::IdForEachObject)
     }
 
     /// Makes a writer that keeps one id, and continues after `last`, the highest counter that may have been issued
@@ -179,7 +176,7 @@ impl Writer {
 
     /// Stays with the chosen id, for an edit in several steps whose dots the state sees only at the end.
     pub(crate) fn keep_id(&mut self) {
-        if let Mode::IdForEachObject(_) = self.mode {
+        if self.mode == Mode::IdForEachObject {
             self.mode = Mode::OneId;
         }
     }
@@ -191,10 +188,13 @@ impl Writer {
         ids: impl FnOnce() -> I,
         seen: impl Fn(ReplicaId) -> Progress,
     ) {
-        let Mode::IdForEachObject(change_lane) = self.mode else { return };
+        // The npm package gives each object a writer of its own, so its small build leaves the lanes out.
+        if cfg!(crdt_small) || self.mode != Mode::IdForEachObject {
+            return;
+        }
         let stays = if self.progress.is_zero() { self.lanes.is_none() } else { seen(self.id).covers(self.progress) };
         if !stays {
-            change_lane(self, &mut ids(), &seen);
+            self.change_lane(&mut ids(), &seen);
         }
     }
 

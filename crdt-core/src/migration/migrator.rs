@@ -221,7 +221,7 @@ impl Migrator {
         // The id of a result depends on its bytes, and these contain the id. So a first run has a fixed one.
         let fill_as = |writer| {
             let mut filled = Causal::<S>::with_seed(state.hash_seed());
-            filled.try_edit(&mut Writer::resume(writer, 0), &fill).map(|_| filled)
+            filled.try_edit(&mut Writer::new(writer), &fill).map(|_| filled)
         };
         let writer = self.writer(state, &fill_as(ReplicaId::from_bytes([1; 16]))?.encode());
         Ok(self.finish(state, Some((writer, fill_as(writer)?))))
@@ -239,7 +239,7 @@ impl Migrator {
 
         // An edit in an item shows only with that item, which the result may have seen.
         let shape = self.old.as_ref().unwrap_or(&ANY);
-        written.edit_root(&mut Writer::resume(ReplicaId::from_u128(0), 0), &mut |root| {
+        written.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(shape, &live);
         });
         Some(Missed { written, removed: seen.len() - live.len() })

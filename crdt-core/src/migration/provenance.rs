@@ -81,7 +81,7 @@ impl Provenance {
 
         // `S` has no cursor for the field. But a struct decodes the bytes of a document, and keeps unknown fields.
         let mut document = Causal::<Document>::new();
-        document.edit_root(&mut Writer::resume(writer, 0), &mut |root| {
+        document.edit_root(&mut Writer::new(writer), &mut |root| {
             root.g_set(Migration::FIELD).insert(Value::Bytes(bytes.clone()));
             if let Some(note) = note {
                 root.g_set(Migration::FIELD).insert(Value::Bytes(note.to_vec()));

@@ -138,7 +138,7 @@ impl<S: DotStore> Edit<'_, S> {
 
         // Only its bytes turn an entry of a document into one of `S`.
         let mut document = Causal::<Document>::new();
-        document.edit_root(&mut Writer::resume(writer, 0), &mut |root| _ = root.g_set(FIELD).insert(""));
+        document.edit_root(&mut Writer::new(writer), &mut |root| _ = root.g_set(FIELD).insert(""));
         let typed = Causal::<S>::decode(&document.encode()).ok();
         if let Some(entry) = typed.and_then(|typed| typed.held.entry(Dot::known(writer, 1))) {
             self.put_copy(entry);

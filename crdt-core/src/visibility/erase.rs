@@ -218,7 +218,7 @@ impl<S: DotStore> Causal<S> {
             // no new dot.
             let removed = DotSet::from_iter(hidden.removable.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
-            copy.edit_root(&mut Writer::resume(writer, 0), &mut |root| {
+            copy.edit_root(&mut Writer::new(writer), &mut |root| {
                 for (_, entry) in &rewritten {
                     root.put_copy(entry.clone());
                 }

@@ -106,7 +106,7 @@ impl ConflictWatch {
 
         // The copy is only read and then dropped, so any writer id and time will do.
         let mut rewritten = state.clone();
-        rewritten.edit_root(&mut Writer::resume(ReplicaId::from_u128(0), 0), &mut |root| {
+        rewritten.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.write_again(&self.shape, edit, Timestamp::default());
         });
         self.whole_field([&rewritten, state], field.path, remover, edit.to_vec())

@@ -283,7 +283,7 @@ impl<S: DotStore> Causal<S> {
         let mut still_hidden = DotSet::new();
 
         // The result is never merged, so any writer id will do.
-        self.edit_root(&mut Writer::resume(ReplicaId::from_u128(0), 0), &mut |root| {
+        self.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(shape, &dots);
             still_hidden = root.filter_by_visibility(shape, &dots, &|visibility| {
                 visibility.hidden == Some(reason) && visibility.winner.is_some()
