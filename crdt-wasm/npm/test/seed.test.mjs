@@ -5,6 +5,7 @@ import { test } from "node:test";
 import * as Y from "yjs";
 
 import { copyOf, createDoc, createSeed, openDoc, plantSeed, t } from "crdt-wasm";
+import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
 import { fromYjs, readYjs } from "crdt-wasm/yjs";
 import { meet } from "./help.mjs";
@@ -29,6 +30,18 @@ test("different seeds share no dots, and none is planted in a document that was 
   assert.equal(plantSeed(a, seeds[1]), false);
   meet(a, b);
   assert.equal(b.snapshot().body, "y");
+});
+
+test("a stored document that has a seed takes no other one as initial", async () => {
+  const [store, changed] = [memoryStore(), { ...data, cards: [{ title: "milk", votes: 1 }] }];
+  for (const template of [data, changed]) {
+    await using doc = await openDoc({ schema, documentId: "d", store, initial: createSeed(schema, template) });
+    assert.deepEqual(doc.snapshot(), data);
+  }
+
+  await using documents = await openDocuments({ store });
+  const { doc } = await documents.open({ schema, documentId: "d", initial: createSeed(schema, changed) });
+  assert.deepEqual(doc.snapshot(), data);
 });
 
 test("a seed does not depend on the order of fields or elements, and loses a key to any user", () => {

@@ -529,7 +529,7 @@ export interface DocOptions<S extends Schema> extends VoterOptions {
   schema: S;
   /** The name of the document. Replicas with the same name sync with each other, in every language. Others are refused. */
   documentId: string;
-  /** Bytes of another replica to start from. */
+  /** Bytes of another replica to start from. A document that has a seed takes no other result of `createSeed`. */
   initial?: Uint8Array;
 }
 
@@ -664,7 +664,7 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     doc.ending = (end) => noteEnding(options, end);
     await inside.keeper?.tidy();
     goOn();
-    inside.startFrom(initial && asBytes(initial));
+    inside.startFrom(initial && asBytes(initial), !isSecondSeed(doc, initial));
     for (const link of links) connect(doc, link);
     if (kept.tabs && options.tabs !== false && canBroadcast() && !links.some(isBroadcast)) connect(doc, broadcast());
     return doc;
@@ -672,6 +672,21 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     await (doc ? doc.dispose() : kept.close());
     throw error;
   }
+}
+
+/** @internal The id of a seed's writer begins with so many zeros. Where the greater id wins, a user does. */
+export const SEED_ZERO_BYTES = 5;
+
+/** @internal The results of `createSeed`. */
+export const seeds = new WeakSet<Uint8Array>();
+
+/**
+ * @internal Whether `initial` is a seed, and the document has one already. A program that makes its seed at each start
+ * gets other bytes from a new template or a new release, which would double the content of every stored document.
+ */
+export function isSecondSeed<S extends Schema>(doc: Doc<S>, initial: Uint8Array | undefined): boolean {
+  if (!initial || !seeds.has(initial)) return false;
+  return Object.keys(doc.inspect().seen).some((writer) => writer.startsWith("00".repeat(SEED_ZERO_BYTES)));
 }
 
 async function wrapped<T>(call: () => Promise<T>): Promise<T> {

@@ -299,8 +299,8 @@ export class DocRuntime implements Outputs {
    * In a browser, what a server had is kept apart until somebody asks: the document that these bytes alone make. On a server that is
    * the document itself.
    */
-  startFrom(initial: Uint8Array | undefined): void {
-    if (initial) this.merge(initial, undefined);
+  startFrom(initial: Uint8Array | undefined, isMerged = true): void {
+    if (initial && isMerged) this.merge(initial, undefined);
     if (page.document === undefined) return;
     this.core.start = (at) => at.twin((this.#start ??= this.#copyFromState(initial)).core.root as Base<unknown>);
   }

@@ -7,10 +7,8 @@ import { Spot } from "../fields/spot.js";
 import type { Key } from "../fields/tree.js";
 import type { WholeMap } from "../fields/wholemap.js";
 import { answerOf, bytesOf, ok, seam } from "../ffi/wasm.js";
-import { createDoc, type Doc } from "./doc.js";
+import { createDoc, type Doc, SEED_ZERO_BYTES, seeds } from "./doc.js";
 
-/** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
-const LOW_BYTES = 5;
 /** A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them. */
 const KEYS_MAX = 64;
 
@@ -28,7 +26,7 @@ interface Part {
  * @throws what `assign` throws.
  */
 export function createSeed<const S extends Schema>(schema: S, data: Data<S>): Bytes {
-  return stateOf(schema, undefined, (doc) => {
+  const seed = stateOf(schema, undefined, (doc) => {
     const parts = partsOf(Spot.of(doc.inside.core.root), data);
     const add = ({ write, inside }: Part, around?: Bytes) => {
       const state = written(schema, around, write);
@@ -37,6 +35,8 @@ export function createSeed<const S extends Schema>(schema: S, data: Data<S>): By
     };
     for (const part of parts) add(part);
   });
+  seeds.add(seed);
+  return seed;
 }
 
 /** Fields of the root and keys of whole maps are parts. A key is apart from its value, so seeds share it even if their values differ. */
@@ -58,7 +58,8 @@ function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
   }));
 }
 
-const seedWriter = (draft: Bytes): Uint8Array => answerOf(seam.scope_of(utf8(draft.toHex()))).raw(16).slice().fill(0, 0, LOW_BYTES);
+const seedWriter = (draft: Bytes): Uint8Array =>
+  answerOf(seam.scope_of(utf8(draft.toHex()))).raw(16).slice().fill(0, 0, SEED_ZERO_BYTES);
 
 /** @internal The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
 export function written(schema: Schema, around: Bytes | undefined, write: Part["write"], writerOf = seedWriter): Bytes {

@@ -5,7 +5,7 @@ import type { Field } from "../base/field.js";
 import { attempt, disposable, soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { VoterOptions, Within } from "../calls/level.js";
-import { type DocOptions, openDoc, type StoredDoc } from "../document/doc.js";
+import { type DocOptions, isSecondSeed, openDoc, type StoredDoc } from "../document/doc.js";
 import type { Hub } from "../document/port.js";
 import { isSynced, type Status, SYNC_WAIT } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
@@ -135,7 +135,7 @@ export class Documents {
         if (shared.doc.inside.definition.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema: pass the same schema object each time`);
         if (!wasOpen) await this.#options.onOpen?.(shared.doc);
         this.#alive();
-        if (initial) shared.doc.merge(initial);
+        if (initial && !isSecondSeed(shared.doc, initial)) shared.doc.merge(initial);
         passUnsavedEdits(this, id, shared.doc);
       } catch (error) {
         handle.close().catch(() => {});
