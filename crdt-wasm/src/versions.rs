@@ -6,6 +6,7 @@ use crdt_sync::crdt_core::archive::{Archive, Authors, Retention};
 use crdt_sync::crdt_core::changes::Change;
 use crdt_sync::crdt_core::clocks::{Dot, DotSet};
 use crdt_sync::crdt_core::codec::{DecodeLimits, Kind};
+use crdt_sync::crdt_core::internal::COUNTER_MAX;
 use crdt_sync::crdt_core::{Causal, Delta, Document, Edit, EditError, GSet, Merge as _, Node, ReplicaId, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -13,7 +14,7 @@ use crate::code::Code;
 use crate::convert::{self, In, Out};
 use crate::read::Place;
 use crate::replica::Doc;
-use crate::seam::{bytes, done, number, with, with_draft};
+use crate::seam::{bytes, done, with, with_draft};
 
 /// The field in which users sign in.
 const AUTHORS: &str = "$authors";
@@ -138,26 +139,35 @@ pub fn restore(doc: u32, state: &[u8]) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.restore(&doc.decode(state)?, out)))
 }
 
-/// Says whose the following edits are.
+/// Says whose the following edits are. If `from_start` is 1, it says who has made the first edits under the present id.
 #[wasm_bindgen]
-pub fn sign_in(doc: u32, user: &[u8]) -> f64 {
+pub fn sign_in(doc: u32, user: &[u8], from_start: u32) -> f64 {
     done(with(doc, |doc| {
         let user = convert::value(user)?;
         let signed = doc.edit_root(false, &mut |root| {
-            root.g_set(AUTHORS).sign_in(user.clone());
+            let mut users = root.g_set(AUTHORS);
+            if from_start == 1 {
+                users.sign_in_from_start(user.clone());
+            } else {
+                users.sign_in(user.clone());
+            }
             Ok(())
         });
         signed.map(drop)
     }))
 }
 
-/// Answers 1 if the next edit would count for a user, and else 0.
+/// Answers for whom an edit with this id and counter counts, or null. An infinite counter stands for the next edit.
 #[wasm_bindgen]
-pub fn is_signed_in(doc: u32) -> f64 {
-    number(with(doc, |doc| {
-        let next = Dot::new(doc.replica.id(), doc.own_last() + 1);
-        Ok(f64::from(u8::from(next.is_some_and(|next| doc.authors().of(next).is_some()))))
-    }))
+pub fn author_of(doc: u32, id: &[u8], counter: f64) -> Vec<u8> {
+    bytes(|out| {
+        let dot = Dot::new(convert::id(id)?, COUNTER_MAX.min(counter as u64));
+        with(doc, |doc| {
+            let authors = doc.authors();
+            out.value(dot.and_then(|dot| authors.of(dot)).unwrap_or(&Value::Null));
+            Ok(())
+        })
+    })
 }
 
 /// Who typed each passage of a text.

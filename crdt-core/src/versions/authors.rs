@@ -47,13 +47,26 @@ impl<T: Element> Authors<T> {
     /// Reads who has signed in.
     #[must_use]
     pub fn new(users: &GSet<T>) -> Self {
-        let mut claims = Vec::new();
+        let mut written = Vec::new();
         users.visit(&mut |dots, place| {
             for dot in dots.iter() {
-                claims.push((dot, somebody(users.entry(dot, &place))));
+                written.push((dot, somebody(users.entry(dot, &place))));
             }
         });
-        claims.order_by_key(|(dot, _)| *dot);
+        written.order_by_key(|(dot, _)| *dot);
+
+        // A claim that the next dot repeats also holds from the first dot of its id. Only `sign_in_from_start` repeats
+        // one, and a release that lacks this rule reads an ordinary claim.
+        let mut claims = Vec::new();
+        for of_id in written.chunk_by(|(one, _), (other, _)| one.replica() == other.replica()) {
+            let repeated = of_id
+                .array_windows()
+                .find(|[(dot, user), (next, again)]| dot.counter() + 1 == next.counter() && user == again);
+            if let Some([(dot, user), _]) = repeated {
+                claims.push((Dot::known(dot.replica(), 1), user.clone()));
+            }
+            claims.extend_from_slice(of_id);
+        }
         Self { claims }
     }
 
@@ -104,6 +117,19 @@ impl<T: Element> Edit<'_, GSet<T>> {
         if next.is_none() || present != somebody(user.clone()) {
             self.put(user);
         }
+    }
+
+    /// Signs in late: also gives this user the edits that the writer's id has made before anybody signed in under it. It
+    /// does nothing if the first of them has an author. Use it only for an id that no other user has had.
+    pub fn sign_in_from_start(&mut self, user: impl Into<T>) {
+        let first = Dot::known(self.replica(), 1);
+        if self.view().is_some_and(|users| Authors::new(users).of(first).is_some()) {
+            return;
+        }
+
+        let user = user.into();
+        self.put(user.clone());
+        self.put(user);
     }
 }
 

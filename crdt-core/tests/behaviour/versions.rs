@@ -274,3 +274,28 @@ fn the_empty_name_ends_the_claim_of_a_user() {
     assert_eq!(authors.passages(device.state.text("body").unwrap()), [(None, 2), (Some(&ada), 1), (None, 2)]);
     assert_eq!(authors.among(device.state.seen()), [&ada]);
 }
+
+#[test]
+fn a_late_claim_covers_only_the_edits_before_the_first_claim_of_its_id() {
+    let mut device = written("?").fork(2);
+    let _ = device.edit(|root| root.text("body").push("early"));
+    let before_claims = device.state.seen().clone();
+    let _ = device.edit(|root| {
+        root.g_set("by").sign_in("bob");
+        root.text("body").push("bob");
+    });
+    let mut peer = device.state.clone();
+    peer.merge(device.edit(|root| root.g_set("by").sign_in_from_start("ada")));
+    let claimed = device.state.encode();
+    assert_eq!(peer.encode(), claimed);
+
+    let _ = device.edit(|root| root.g_set("by").sign_in_from_start("eve"));
+    assert_eq!(device.state.encode(), claimed, "the first edit has an author already");
+
+    let state = Causal::<Document>::decode(&claimed).unwrap();
+    let authors = Authors::new(state.g_set("by").unwrap());
+    let [ada, bob] = ["ada", "bob"].map(Value::from);
+    let passages = [(None, "?".len()), (Some(&ada), "early".len()), (Some(&bob), "bob".len())];
+    assert_eq!(authors.passages(state.text("body").unwrap()), passages);
+    assert_eq!(authors.among(&before_claims), [&ada]);
+}

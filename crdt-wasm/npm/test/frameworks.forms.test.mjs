@@ -13,7 +13,9 @@ import { compileScript, parse } from "vue/compiler-sfc";
 
 import { createDoc, t } from "crdt-wasm";
 import { openDocuments } from "crdt-wasm/documents";
+import { useDocument } from "crdt-wasm/react";
 import { memoryStore } from "crdt-wasm/store";
+import { authorsOf, openVersions, signIn } from "crdt-wasm/versions";
 import { meet, sleep, until } from "./help.mjs";
 import { guide } from "./manual.mjs";
 
@@ -189,6 +191,66 @@ test("edits from before a failed opening reach the next one", async (context) =>
   isBroken = false;
   const { doc } = await documents.open({ schema, documentId: "note" });
   assert.equal(doc.snapshot().title, "Plan A");
+});
+
+const authorsIn = (doc) => authorsOf(doc.root.title).map(({ author }) => author);
+
+/** Returns the replica in memory that `useDocument` gives before there are documents. */
+function previewFor(options) {
+  let preview;
+  renderToString(createElement(() => void (preview = useDocument(undefined, options).doc)));
+  return preview;
+}
+
+test("what is typed before the store is open counts for the user whom onOpen signs in", async (context) => {
+  const opened = [];
+  const onOpen = async (doc) => (await sleep(1), signIn(doc, "ada"), opened.push(doc));
+  const documents = await openDocuments({ store: memoryStore(), onOpen });
+  context.after(async () => await act(() => documents.dispose()));
+  const page = await hydrated(context, bytesOf("Plan"));
+  await act(async () => type(page.input, "Plan A"));
+  await page.render({ documents });
+  await rendersUntil(() => opened.at(-1)?.snapshot().title === "Plan A", "the edits are stored");
+
+  assert.deepEqual(authorsIn(opened.at(-1)), [undefined, "ada"]);
+  const versions = await openVersions(opened.at(-1), { store: memoryStore() });
+  assert.deepEqual((await versions.save()).authors, ["ada"]);
+});
+
+test("early edits get their author wherever and whenever the user signs in", async () => {
+  for (const signsIn of ["in the preview", "after the opening", "inside an edit"]) {
+    const preview = previewFor({ schema, documentId: "note", initial: bytesOf("Plan") });
+    preview.root.title.insert(4, " A");
+    if (signsIn === "in the preview") signIn(preview, "ada");
+
+    await using documents = await openDocuments({ store: memoryStore() });
+    const { doc } = await documents.open({ schema, documentId: "note" });
+    if (signsIn === "after the opening") signIn(doc, "ada");
+    if (signsIn === "inside an edit") doc.edit(() => signIn(doc, "ada"));
+    await sleep(0);
+    signIn(doc, "bob");
+    doc.root.title.insert(6, "!");
+    assert.deepEqual(authorsIn(doc), [undefined, "ada", "bob"], signsIn);
+  }
+});
+
+test("the report of an early edit is local, and names its author", async () => {
+  const options = { schema: { cards: t.list(t.text()) }, documentId: "board" };
+  const colleague = createDoc(options);
+  colleague.root.cards.push("tea");
+  previewFor({ ...options, initial: colleague.encode() }).root.cards.at(0).insert(0, "green ");
+  colleague.root.cards.remove(0);
+
+  const reports = [];
+  function onOpen(doc) {
+    signIn(doc, "ada");
+    doc.merge(colleague.encode());
+    doc.onConflict(({ written, author, local }) => reports.push({ written, author, local }));
+  }
+  await using documents = await openDocuments({ store: memoryStore(), onOpen });
+  await documents.open(options);
+  await until(() => reports.length > 0, "a report");
+  assert.deepEqual(reports, [{ written: "green ", author: "ada", local: true }]);
 });
 
 test("useDocument follows another name at once, and tells of bytes that are refused", async (context) => {

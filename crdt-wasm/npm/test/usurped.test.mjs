@@ -5,7 +5,7 @@ import { afterEach, test } from "node:test";
 import { createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
-import { openVersions } from "crdt-wasm/versions";
+import { authorsOf, openVersions, signIn } from "crdt-wasm/versions";
 
 import { hex, until } from "./help.mjs";
 
@@ -131,6 +131,26 @@ for (const [kind, make] of Object.entries(STORES)) {
     }
   }
 }
+
+test("reissued edits keep their author, and give it to no edit of a later opening", async () => {
+  for (const nextUser of [undefined, "bob"]) {
+    const store = soleStore();
+    const [first, server] = await begin(store);
+    signIn(first, "ada");
+    first.root.sold.increment();
+    await sync(first, server);
+    await work(first);
+    await usurp(server, first.replicaId, { letters: 2 });
+
+    const owner = await reload(first, store);
+    if (nextUser) signIn(owner, nextUser);
+    await sync(owner, server);
+    owner.root.body.insert("old work".length, "!");
+    await sync(owner, server);
+    assert.deepEqual(verdicts(owner), ["reissued"]);
+    assert.deepEqual(authorsOf(server.root.body).map(({ author }) => author), [undefined, "ada", nextUser]);
+  }
+});
 
 test("edits move after a fold, and with those of a later id", async () => {
   const store = memoryStore();

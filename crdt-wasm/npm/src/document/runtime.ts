@@ -6,7 +6,7 @@
 import { type Bytes, type Reader, unhex, Writer } from "../base/bytes.js";
 import { Deferred } from "../base/deferred.js";
 import { CrdtError } from "../base/errors.js";
-import { soon, steady } from "../base/host.js";
+import { attempt, soon, steady } from "../base/host.js";
 import { Asks } from "../calls/asks.js";
 import { Commits } from "../calls/commits.js";
 import { msOf, type VoterOptions } from "../calls/level.js";
@@ -379,6 +379,12 @@ export class DocRuntime implements Outputs {
 
     // The rest of the event has the changes of list items, whose ids have changed with the move.
     this.core.moved(move, from, this.arrivals.source);
+
+    // Their author may have signed in before the first of them, and that stays under the old id.
+    const author = this.core.authorOf(move.from, move.first - 1);
+    const sign = () => this.core.writer === move.to && this.core.signInFromStart(author);
+    if (author !== null) this.deferred.add(() => attempt(sign));
+
     this.notices.tell({ kind: "replicaChanged", replicaId: move.to });
     this.notices.tell({ kind: "reissued", edits: move.count, replicaId: move.to });
   }

@@ -34,7 +34,10 @@ export function previewOf<S extends Schema>(options: DocOptions<S>): Preview<S> 
     doc: doc as MemoryDoc<Schema>,
     owner: undefined,
     passEditsTo(stored) {
-      const pass = () => stored.merge(doc.deltaSince(start));
+      const pass = () => {
+        if (doc.inside.identity.made > 0) attribute(doc, stored, pass);
+        stored.merge(doc.deltaSince(start));
+      };
       // The edits build on these bytes, and the document may have been opened with others.
       if (unsaved.has(preview)) stored.merge(initial);
       pass();
@@ -45,6 +48,26 @@ export function previewOf<S extends Schema>(options: DocOptions<S>): Preview<S> 
     },
   };
   return preview as unknown as Preview<S>;
+}
+
+/**
+ * Lets the edits of a preview count as those of the stored document: they are `local`, and have its user as their
+ * author. If no user is known yet, `pass` is called again once one signs in.
+ */
+function attribute<S extends Schema>(preview: MemoryDoc<S>, stored: StoredDoc<S>, pass: () => void): void {
+  const { calls, core, deferred } = stored.inside;
+  calls.acks.include(preview.replicaId);
+
+  const user = core.user || preview.inside.core.user;
+  if (user) {
+    preview.inside.core.signInFromStart(user);
+    return;
+  }
+
+  const stop = core.signIns.add(() => {
+    stop();
+    deferred.add(() => attempt(pass));
+  });
 }
 
 /** @internal Gives a document that was just opened the edits of its previews, including those that nobody shows any more. */
