@@ -109,10 +109,10 @@ impl<S: DotStore> Edit<'_, S> {
         let copies = self.put_copies(&entries.held, &to_copy, Some(stamp))?;
         let mut written = self.bring_into_view(shape, &copies)?;
 
-        // A copy in JSON that stays out of view would be reported as an edit of this writer.
-        let still_hidden = self.filter_by_visibility(shape, &restored, &|visibility| {
-            visibility.is_in_json && visibility.hidden == Some(Hidden::Removed)
-        });
+        // The context may have entries of another value at the same place. A copy that stays out of view would be
+        // reported as an edit of this writer.
+        let still_hidden =
+            self.filter_by_visibility(shape, &restored, &|visibility| visibility.hidden == Some(Hidden::Removed));
         self.retire_runs(&runs_among(self.held(), &still_hidden));
         written.union_with(&restored);
 

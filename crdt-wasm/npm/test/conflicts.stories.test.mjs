@@ -281,3 +281,22 @@ test("the old value of a restored card is an edit of the one who undoes, whether
     assert.deepEqual(told.map(({ written, shown, replica }) => [written, shown, replica]), [["old", "new", bob.replicaId]]);
   }
 });
+
+test("writing a value again does not make a deleted edit of an earlier value under that key one's own", async () => {
+  const schema = { notes: t.wholeMap(t.text()) };
+  const ann = open(schema);
+  ann.root.notes.set("k", "Tea");
+  const [bob, cem] = [0, 1].map(() => open(schema, ann.encode()));
+  const told = watched(ann);
+  bob.root.notes.get("k").insert(3, ", green");
+  cem.merge(bob.encode());
+  ann.root.notes.set("k", "Ann's");
+  ann.merge(bob.encode());
+
+  // One merge removes Bob's hidden edit, and brings a rival of Ann's value. Either of the two may lose.
+  cem.root.notes.set("k", "Cem's");
+  ann.merge(cem.encode());
+  const lost = told.find(({ kind }) => kind === "overruled");
+  ann.writeAgain(lost);
+  assert.deepEqual([ann.snapshot().notes, ann.conflicts()], [{ k: lost.written }, []]);
+});
