@@ -43,7 +43,7 @@ pub(super) struct Removal {
     pub(super) unsettled: DotSet,
     /// A dot of the edit, if one writer has made it.
     pub(super) remover: Option<Dot>,
-    /// Whether it has more than one entry. A single entry is no item with content, so a search for items skips it.
+    /// Whether it has more than one entry. A single entry is no item with content, so a search for content skips it.
     has_several: bool,
     /// A cache of the ids of the items and nodes that the entries lie in. It is filled when the entries are first
     /// decoded.
@@ -186,8 +186,9 @@ impl ConflictWatch {
         Some(Root { path: root, origin, has_inner_items, is_array })
     }
 
-    /// Returns an edit for [`Edit::write_again`](crate::Edit::write_again) that brings back the removed items around the path of
+    /// Returns an edit for [`Edit::write_again`](crate::Edit::write_again) that brings back the removed items on the path of
     /// [a form's conflict](crate::plain::Shape::assign_reporting), if this watch saw them go. Write it before that conflict.
+    /// They keep their ids, so an item that somebody else brings back, too, shows once.
     #[must_use]
     pub fn removed_around<S: DotStore>(&self, state: &Causal<S>, path: &[Step]) -> Option<Vec<u8>> {
         let steps_shown = view::with(&self.shape, Some(&state.held.store), |mut at| {
@@ -196,14 +197,16 @@ impl ConflictWatch {
 
         // An inner item may have gone before an outer one, so each key and item that does not show is looked up.
         let mut items = Causal::<S>::new();
-        for len in (steps_shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
+        for len in (steps_shown + 1..=path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
             let item_path = &path[..len];
             let has_come_with_outer_item = self.entries_of_item(&items, item_path).is_some();
             if has_come_with_outer_item {
                 continue;
             }
 
-            for removal in self.removals.queue.iter().rev().filter(|removal| removal.has_several) {
+            // An empty item is a single entry, and has to come back for the sake of its id.
+            let has_id = matches!(path[len - 1], Step::Item { .. });
+            for removal in self.removals.queue.iter().rev().filter(|removal| removal.has_several || has_id) {
                 if let Some(removed) = self.decode_if_relevant::<S>(removal, item_path)
                     && let Some(inside) = self.entries_of_item(&removed, item_path)
                 {

@@ -437,6 +437,56 @@ for (const container of ["wholeList", "list", "wholeMap", "tree"]) {
   });
 }
 
+for (const container of ["list", "map", "tree"]) {
+  test(`a removed card of a ${container} shows once if the report of a form and that of an edit both bring it back`, async () => {
+    const schema = { cards: t[container](t.struct({ note: t.text(), due: t.lwwRegister(), body: t.richText() })) };
+    const kind = container === "map" ? "wholeMap" : container;
+    const ann = open(schema);
+    ann.assign({ cards: holding(kind, { note: "Tea", due: "Monday", body: "green" }) });
+    const [bob, expected, { cards }] = [open(schema, ann), open(schema), ann.root];
+    const [toAnn, toBob, base] = [[], [], cards.snapshot()];
+    ann.onConflict((conflict) => toAnn.push(conflict));
+    bob.onConflict((conflict) => toBob.push(conflict));
+
+    // The form changes the note and clears the date.
+    const [id, card] = container === "tree" ? [base.root[0].id, base.root[0].data] : Object.entries(base)[0];
+    const data = { ...card, note: "Tea today", due: undefined };
+    cards.assign({ map: {}, tree: { root: [] } }[container] ?? []);
+    firstOf(kind, bob.root.cards).note.insert(0, "Buy ");
+    bob.merge(ann.encode());
+    cards.assign(container === "tree" ? { root: [{ id, data }] } : holding(kind, data), { base });
+    await until(() => toAnn.length > 0 && toBob.length > 0);
+
+    ann.writeAgain(structuredClone(toAnn[0]));
+    assert.equal(firstOf(kind, cards).due.snapshot(), undefined);
+    bob.writeAgain(toBob[0]);
+    meet(ann, bob);
+
+    // Bob has restored the date, without having seen that Ann cleared it.
+    expected.assign({ cards: holding(kind, { note: "Buy Tea today", due: "Monday", body: "green" }) });
+    assert.deepEqual(bare(ann), bare(expected));
+  });
+}
+
+test("an item that was empty at its removal shows once if two forms bring it back", async () => {
+  const schema = { notes: t.list(t.text()) };
+  const ann = open(schema);
+  ann.root.notes.push("");
+  const bob = open(schema, ann);
+  for (const [doc, typed] of [[ann, "Tea"], [bob, "Milk"]]) {
+    const [{ notes }, told] = [doc.root, []];
+    const base = notes.snapshot();
+    doc.onConflict((conflict) => told.push(conflict));
+    const note = notes.at(0);
+    notes.remove(0);
+    assert.throws(() => note.assign(typed, { base: base[0] }), { code: "OUT_OF_RANGE" });
+    await until(() => told.length > 0);
+    doc.writeAgain(told[0]);
+  }
+  meet(ann, bob);
+  assert.match(ann.snapshot().notes.join(), /^(TeaMilk|MilkTea)$/);
+});
+
 for (const kind of ["wholeJson", "json"]) {
   test(`a form's report in ${kind} brings back the removed objects around it, whole if a listener saw them go`, async () => {
     for (const listens of [true, false]) {

@@ -26,8 +26,8 @@ use crate::state::patch::Op;
 use crate::types::view::View;
 
 impl Planner {
-    /// Writes the data of a form's conflict at its path. An item that is gone is added at the end. If that is one around the path, it
-    /// has only this data: call [`removed_around`](crate::conflicts::ConflictWatch::removed_around) first.
+    /// Writes the data of a form's conflict at its path. An item that is gone is added at the end, with a new id and
+    /// only this data: call [`removed_around`](crate::conflicts::ConflictWatch::removed_around) first.
     pub fn write_again(
         &mut self,
         root: View<'_>,
@@ -71,7 +71,8 @@ impl Planner {
             // The path ends here, or its rest is gone and has to be created around the data.
             _ => {
                 let data = wrap_in_path(root.shape.below(step), rest, written).ok_or(missing)?;
-                self.set_or_add(root, step.clone(), &data)
+                // A report leaves out empty fields. An item that has come back may still have values there.
+                self.set_or_add(View { is_complete: true, ..root }, step.clone(), &data)
             }
         }
     }
