@@ -160,6 +160,80 @@ test("programs that fill one empty text or cell keep their blocks apart", () => 
   }
 });
 
+/** Opens TipTap with the caret in the only cell of a table. */
+async function inCell(doc) {
+  const tiptap = await EDITORS.TipTap(doc);
+  tiptap.editor.commands.setTextSelection(["table", "row", "cell", "paragraph"].length);
+  return tiptap;
+}
+
+function withEmptyCell(id) {
+  const doc = replica(id);
+  doc.root.body.assign(tableOf({}));
+  return doc;
+}
+
+const BEGINNINGS = {
+  paragraph: () => {},
+  heading: (tiptap) => tiptap.heading(),
+  list: (tiptap) => tiptap.bullets(),
+  "input rule": ({ view, type }) => {
+    type("#");
+    const { from, to } = view.state.selection;
+    assert.ok(view.someProp("handleTextInput", (handle) => handle(view, from, to, " ")));
+  },
+};
+
+test("editors that begin one empty cell with a heading or a list keep their blocks apart", async () => {
+  for (const first of ["heading", "list", "input rule"]) {
+    for (const second of Object.keys(BEGINNINGS)) {
+      for (const ids of ORDERS) {
+        const origin = withEmptyCell(3);
+        const docs = ids.map((id) => replica(id, origin));
+        const phone = await inCell(docs[0]);
+        const laptop = await inCell(docs[1]);
+        BEGINNINGS[first](phone);
+        phone.type("Monday");
+        BEGINNINGS[second](laptop);
+        laptop.type("milk");
+        const written = byText(docs.flatMap((doc) => cellsOf(doc)[0].blocks));
+        assert.deepEqual(Object.keys(written), ["Monday", "milk"]);
+
+        meet(...docs);
+        await sleep(0);
+        for (const doc of docs) assert.deepEqual(byText(cellsOf(doc)[0].blocks), written, `${first} and ${second}`);
+        await Promise.all([phone.close(), laptop.close()]);
+      }
+    }
+  }
+});
+
+test("a cell that an editor has typed in holds only its letters, also once they are a heading", async () => {
+  const doc = withEmptyCell(1);
+  const tiptap = await inCell(doc);
+  tiptap.type("Monday");
+  tiptap.heading();
+  assert.equal(`${doc.root.body.tables()[0].cell(0, 0)}`, "Monday");
+  await tiptap.close();
+});
+
+test("to undo the beginning of a cell empties it, or leaves only the block that another has written in", async () => {
+  for (const typed of ["", "pot"]) {
+    const doc = withEmptyCell(1);
+    const tiptap = await inCell(doc);
+    tiptap.heading();
+    tiptap.type("tea");
+    const other = replica(2, doc);
+    other.root.body.tables()[0].cell(0, 0).insert("\ntea".length, typed);
+    meet(doc, other);
+    while (tiptap.undo());
+
+    assert.deepEqual(cellsOf(doc)[0].blocks.map(textOf), [typed]);
+    assert.equal(`${doc.root.body.tables()[0].cell(0, 0)}`, typed && `\n${typed}`);
+    await tiptap.close();
+  }
+});
+
 test("a form that fills an empty text follows what another has written", () => {
   for (const data of [[MILK], "milk"]) {
     const { body } = replica(1).root;

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 
 use super::FlowId;
 use super::intervals::{Intervals, Styles, compare};
-use super::style::{Held, Shape, Style};
+use super::style::{GONE, Held, Shape, Style};
 use super::window::Window;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
@@ -133,25 +133,25 @@ impl Flow {
             let start = order.index_of(place) + 1;
             let end = self.blocks_around(start..start).end;
             let is_foreign = |run: &DotRun| run.first().replica() != dots.first().replica();
-            let is_relied_on = self.is_relied_on(start - 1, dots.first().replica());
 
             // The `\n` is relied on if its writer has moved the first block to this line, and others have written above
-            // it since. The block then stays here, so the first line keeps its present attributes.
-            if is_relied_on {
-                for held in self.styles_of(Shape::FirstBlock).iter() {
-                    used.insert(held.dot);
-                }
+            // it since. A block is new, and not split off, if its last character descends from the `\n`.
+            let is_relied_on = self.is_relied_on(start - 1, dots.first().replica());
+            let is_new_and_used = self.origin_runs(start..end).iter().any(is_foreign)
+                && order.point_at(end - 1).is_some_and(|last| order.hangs_on(last, place));
+            if !is_relied_on && !is_new_and_used {
+                continue;
             }
 
-            // Keep the `\n` and its attributes if others have written in the block and the block is new, or if it is
-            // relied on. A block is new, and not split off, if its last character descends from the `\n` in the
-            // sequence.
-            if self.origin_runs(start..end).iter().any(is_foreign)
-                && order.point_at(end - 1).is_some_and(|last| order.hangs_on(last, place))
-                || is_relied_on
-            {
-                used.insert(order.dot(place));
-                for held in Window::new(self, start..start, 0).attributes_at(start) {
+            used.insert(order.dot(place));
+            for held in Window::new(self, start..start, 0).attributes_at(start) {
+                used.insert(held.dot);
+            }
+
+            // If the first block stays on this line, the first line keeps its present attributes. And a first line that
+            // is gone must not return as an empty block above this one.
+            for held in self.styles_of(Shape::FirstBlock) {
+                if is_relied_on || (held.style.key == GONE && held.style.value != Value::Null) {
                     used.insert(held.dot);
                 }
             }

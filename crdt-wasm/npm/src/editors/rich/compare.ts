@@ -32,6 +32,21 @@ function topDefaults({ attrs }: Node): Attrs {
   return Object.keys(attrs).length > 0 ? { [DEFAULTS]: JSON.parse(JSON.stringify(attrs)) } : NONE;
 }
 
+/**
+ * Whether an edit replaces the only paragraph of a cell by another kind of block, and keeps no text, as a click on
+ * "Heading" in an empty cell or the input "## " does. That block needs a line of its own, or it would share its type
+ * with what others begin there. Plain typing stays on the first line, as in any empty paragraph, so most cells store
+ * nothing but their letters.
+ */
+function beginsCell({ lines }: Flow, [old]: readonly Leaf[], after: readonly Leaf[]): boolean {
+  const { block, attrs, text } = lines[0]!;
+  const isParagraph = lines.length === 1 && block !== undefined && !attrs.type && !attrs.path;
+  if (!isParagraph || !old || !after[0]?.node.isTextblock) return false;
+
+  const isOtherKind = after[0].node.type !== old.node.type || after[0].around.length > old.around.length;
+  return isOtherKind && (!text || after.every(({ node }) => node.content.size === 0));
+}
+
 export class Comparison {
   readonly #mapping: Transaction["mapping"];
   readonly #root: Flow | undefined;
@@ -74,8 +89,10 @@ export class Comparison {
     // An edit of the structure may lean on what the reader has repaired nearby. So it writes those repairs down.
     const pins = before.length !== after.length || middle(before).some((leaf, at) => isRepaired(leaf) || leaf.node.type !== after[head + at]!.node.type || !equal(leaf.attrs, after[head + at]!.attrs));
     if (pins) [head, tail] = this.#untouched(before, after, structure);
-    // A cell keeps its first line, as editors of 0.0.5 could not cover it by a merged cell otherwise.
-    const beginsText = !base.id && isUnwritten(base) && !node.inlineContent && !old.content.eq(node.content);
+    // Nobody else can write in a new cell, whose `was` is negative.
+    const beginsText = base.id
+      ? was > 0 && beginsCell(base, before, after)
+      : isUnwritten(base) && !node.inlineContent && !old.content.eq(node.content);
     if (beginsText) [head, tail] = [0, 0];
 
     const [gone, fresh] = [middle(before), middle(after)];

@@ -102,12 +102,13 @@ export const isUnwritten = ({ lines }: Flow): boolean => lines.length === 1 && i
 
 /**
  * Starts the blocks of an unwritten text behind its first line, which stays empty and is no block. All replicas share that line, so
- * blocks that concurrent writers put on it would become one.
+ * blocks that concurrent writers put on it would become one. Any old characters of the draft are removed.
  */
 export function behindFirstLine(draft: Draft): Draft {
   const first: Token = { char: "\n", attrs: { [GONE]: true }, marks: NONE, id: 0 };
   for (const token of draft.news) token.old = undefined;
-  return { ...draft, olds: [first], news: [{ ...first, old: first }, ...draft.news], skipsFirstLine: true };
+  const olds = [first, ...draft.olds.filter(({ char }) => char !== "\n")];
+  return { ...draft, olds, news: [{ ...first, old: first }, ...draft.news], skipsFirstLine: true };
 }
 
 /** Leaves no character in a flow, even if its first line is gone. */
