@@ -85,8 +85,17 @@ impl<S: DotStore> Edit<'_, S> {
             return self.replace_field(&stored);
         }
 
-        // A lost removal is simply made again. It has no entries, so the later steps find nothing to do.
+        // A mark that counts as removed, and yet has covers, is left only below later marks of its own writer. Its copy
+        // would replace those.
         let StoredEdit { entries, context } = &stored;
+        let outdated = self.filter_by_visibility(shape, &entries.seen, &|visibility| {
+            visibility.hidden == Some(Hidden::Removed) && !visibility.covers.is_empty()
+        });
+        if !outdated.is_empty() && outdated == entries.seen {
+            return Err(EditError::NoSuchNode);
+        }
+
+        // A lost removal is simply made again. It has no entries, so the later steps find nothing to do.
         let missing_context = if stored.is_lost_removal() {
             self.clear_places_of(shape, context);
             DotSet::new()

@@ -113,6 +113,37 @@ fn a_mark_that_loses_a_part_is_told_and_can_be_written_again() {
     assert_eq!((plain::read(&*here.state), here.state.conflicts()), (plain::read(&*there.state), vec![]));
 }
 
+/// Ann links two words, and then gives one of them another link. Bob deletes the other word meanwhile.
+#[test]
+fn a_mark_is_told_if_its_writer_has_replaced_a_part_and_the_rest_is_deleted() {
+    let link = |by: &mut Replica<RichText>, range, to: &str| {
+        by.edit(|text| text.main().mark(range, "link", to, crdt_core::types::rich_text::Expand::None))
+    };
+    for (replaced, deleted) in [(0..5, 5..9), (5..9, 0..5)] {
+        let mut ann = Replica::<RichText>::new(1);
+        let _ = ann.edit(|text| text.main().insert(0, "green tea"));
+        let mut bob = ann.fork(2);
+        let _ = link(&mut ann, 0..9, "/a");
+        let _ = link(&mut ann, replaced, "/b");
+
+        let mut alone = ann.fork(3);
+        let _ = alone.edit(|text| text.main().remove(deleted.clone()));
+        assert_eq!(alone.state.conflicts(), [], "a deletion that has seen the link is no conflict");
+
+        ann.merge(&bob.edit(|text| text.main().remove(deleted)));
+        let [conflict] = &ann.state.conflicts()[..] else { panic!("the first link shows nowhere") };
+        assert_eq!(conflict.kind, ConflictKind::Styled);
+
+        let again = ann.state.try_edit(&mut ann.writer, |text| conflict.write_again(text, Timestamp::default()));
+        assert!(again.is_err(), "the first link must not replace the second");
+
+        let shown = plain::read(&*ann.state);
+        let shape = <RichText as crdt_core::dot_store::DotStore>::plain_shape();
+        let _ = ann.edit(|text| text.dismiss(&shape, &conflict.edit).unwrap());
+        assert_eq!((plain::read(&*ann.state), ann.state.conflicts()), (shown, vec![]));
+    }
+}
+
 #[test]
 fn a_stored_edit_comes_back_with_the_items_that_went_later() {
     type Board = WholeMap<String, WholeMap<String, Text>>;

@@ -223,6 +223,7 @@ impl DotStore for RichText {
             match (&mut entry.part, &mut undoing.query) {
                 (Part::Style(style, names), Query::Visibility(visibility)) if visibility.detail > Detail::Around => {
                     all.judge(flow, visibility.dot, (style, names), visibility);
+                    flow.judge_rest(style, names, visibility);
                 }
                 (Part::Style(style, names), Query::Removal(removal)) => {
                     flow.add_copies(removal.dots.first(), style, names, &mut removal.copies);

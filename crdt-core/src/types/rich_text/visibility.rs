@@ -29,6 +29,11 @@ use crate::types::Anchor;
 use crate::types::sequence::Name;
 use crate::value::Fields;
 
+/// Returns what a style says and what shows instead, each as `{ key: value }`.
+fn reported_values(style: &Style, shown: &Value) -> [Value; 2] {
+    [&style.value, shown].map(|value| Fields::of(&[(&style.key, value)]))
+}
+
 impl Window<'_> {
     /// Returns the ranges in which each mark would win, with its index, if there were only the marks with this key that
     /// the queried entry's replica has written. The result is empty unless the query is for a report.
@@ -107,11 +112,35 @@ impl Flow {
             _ => other.text.len(),
         };
 
-        // A character is missing here if nothing lies between the positions before and behind it.
-        (start..end).filter_map(|at| other.order().point_at(at)).any(|point| {
-            let name = other.order().name(point);
-            self.text.resolve(&Anchor::before(&name)) == self.text.resolve(&Anchor::behind(&name))
-        })
+        (start..end).filter_map(|at| other.order().point_at(at)).any(|point| self.lacks(&other.order().name(point)))
+    }
+
+    /// Returns whether a character is missing: nothing lies between the positions before and behind it.
+    fn lacks(&self, name: &Name) -> bool {
+        self.text.resolve(&Anchor::before(name)) == self.text.resolve(&Anchor::behind(name))
+    }
+
+    /// Corrects the answer of [`RichText::judge`] for a mark that its writer had replaced only in part, and whose other
+    /// text is gone. It counts as removed, like a mark that has lost all its text.
+    ///
+    /// An edit sweeps a mark within one block as soon as that shows nowhere. So if the mark is still there, no single
+    /// writer has done both. A longer mark can outlast such edits, and tells nothing. An undo does not ask this: the
+    /// mark shows again once the later one is undone.
+    pub(super) fn judge_rest(&self, style: &Style, names: &[Name], visibility: &mut Visibility) {
+        let is_own = |dot: Dot| dot.replica() == visibility.dot.replica();
+        let is_replaced = visibility.hidden == Some(Hidden::Tombstone) && visibility.covers.iter().all(is_own);
+        if !is_replaced || style.shape <= Shape::Element || style.value == Value::Null {
+            return;
+        }
+
+        // The covers of a report leave out what others have written over the later mark, so look for that here.
+        let window = self.window_at(names, 0);
+        let winners = window.winners(&|index| window.marks[index].held.style.key == style.key);
+        let is_only_own = winners.iter().all(|(_, index)| is_own(window.marks[*index].held.dot));
+        if is_only_own && window.breaks.is_empty() && names[..2].iter().any(|end| self.lacks(end)) {
+            visibility.hidden = Some(Hidden::Removed);
+            visibility.values = Some(reported_values(style, &Value::Null));
+        }
     }
 
     /// Returns a copy of a style that outranks all styles near the named characters, and so wins there.
@@ -160,7 +189,7 @@ impl Flow {
         }
 
         let Some((rival, lost)) = reported else { return };
-        visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some(reported_values(style, &rival.value));
         *style = self.with_winning_rank(if visibility.confirms { rival } else { style }, names);
         if visibility.confirms {
             self.confine_mark(style, names, lost);
@@ -247,7 +276,7 @@ impl RichText {
         // If the character at `origin` has not arrived yet, the style only looks hidden. `values` has what the style
         // says, and what shows instead.
         visibility.origin = names.first().map(Name::id);
-        visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some(reported_values(style, shown));
 
         if is_replaced && is_mark {
             // Only its first character is known to be replaced. Other parts may have lost to other writers.
