@@ -31,6 +31,36 @@ struct Index {
     key: u64,
 }
 
+/// None of this depends on the type of the rows, so it is compiled once.
+impl Index {
+    #[inline(never)]
+    fn new(seed: u64, address: usize) -> Box<Self> {
+        let key = seed ^ (address as u64).wrapping_mul(0xd6e8_feb8_6659_fd93);
+        Box::new(Self { table: HashTable::with_capacity(2 * SCANNED_ROWS_MAX), key })
+    }
+
+    /// Adds the positions below `len` that the table lacks.
+    #[inline(never)]
+    fn extend_to(&mut self, len: usize, id_at: &dyn Fn(usize) -> ReplicaId) {
+        let Self { table, key } = self;
+        let hash_at = |&at: &u32| hash(id_at(at as usize), *key);
+        for at in table.len() as u32..len as u32 {
+            table.insert_unique(hash_at(&at), at, hash_at);
+        }
+    }
+
+    /// Drops the position of a removed row, and gives it to the last row.
+    #[inline(never)]
+    fn swap_remove(&mut self, (id, at): (ReplicaId, usize), (last_id, last): (ReplicaId, usize)) {
+        if let Ok(entry) = self.table.find_entry(hash(id, self.key), |other| *other as usize == at) {
+            entry.remove();
+        }
+        if let Some(moved) = self.table.find_mut(hash(last_id, self.key), |other| *other as usize == last) {
+            *moved = at as u32;
+        }
+    }
+}
+
 /// Both words are mixed with the seed before they are multiplied. A hash that keys only one of them, as foldhash does,
 /// lets an attacker choose the other one so that the product is 0 whatever the seed.
 pub(crate) fn hash(id: ReplicaId, seed: u64) -> u64 {
@@ -137,14 +167,8 @@ impl<R> ById<R> {
         // There are too many rows to scan, so index those that the table lacks: all at first, and later the new one.
         if at >= SCANNED_ROWS_MAX {
             let rows = &self.rows;
-            let Index { table, key } = &mut **self.index.get_or_insert_with(|| {
-                let key = self.seed ^ (rows.as_ptr().addr() as u64).wrapping_mul(0xd6e8_feb8_6659_fd93);
-                Box::new(Index { table: HashTable::with_capacity(2 * SCANNED_ROWS_MAX), key })
-            });
-            let hash_at = |&at: &u32| hash(rows[at as usize].0, *key);
-            for at in table.len() as u32..rows.len() as u32 {
-                table.insert_unique(hash_at(&at), at, hash_at);
-            }
+            let index = self.index.get_or_insert_with(|| Index::new(self.seed, rows.as_ptr().addr()));
+            index.extend_to(rows.len(), &|at| rows[at].0);
         }
         at
     }
@@ -157,15 +181,8 @@ impl<R> ById<R> {
         if last <= SCANNED_ROWS_MAX {
             self.index = None;
         }
-        // The table holds positions. Drop that of the removed row, and point the entry of the last row to the position
-        // that it is about to take.
-        if let Some(Index { table, key }) = self.index.as_deref_mut() {
-            if let Ok(entry) = table.find_entry(hash(id, *key), |other| *other as usize == at) {
-                entry.remove();
-            }
-            if let Some(moved) = table.find_mut(hash(self.rows[last].0, *key), |other| *other as usize == last) {
-                *moved = at as u32;
-            }
+        if let Some(index) = &mut self.index {
+            index.swap_remove((id, at), (self.rows[last].0, last));
         }
 
         self.rows.swap(at, last);
