@@ -453,7 +453,7 @@ macro_rules! byte_arrays {
                 bytes.try_into().ok().map($from)
             }
 
-            #[cfg_attr(not(crdt_small), inline)]
+            #[inline]
             fn weigh(&self, _: usize) -> Option<usize> {
                 $weight
             }
@@ -466,7 +466,7 @@ macro_rules! byte_arrays {
                 column::read_byte_arrays(count, tag, from, $from)
             }
 
-            #[cfg_attr(not(crdt_small), inline)]
+            #[inline]
             fn read_one(tag: ColumnTag, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
                 match from.byte_arrays(1, tag) {
                     Some(&[array]) => Ok($from(array)),
@@ -526,7 +526,7 @@ const NUMBER_WEIGHT: usize = 20;
 pub(crate) const LENGTH_WEIGHT: usize = 4;
 pub(crate) const FLOAT_WEIGHT: usize = 9;
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(crate) fn weigh_int(int: i128) -> usize {
     2 + (int ^ (int >> 127)).cast_unsigned().bit_width() as usize / 7
 }

@@ -56,14 +56,14 @@ impl VersionVector {
     }
 
     /// Returns how many events of a replica were seen without a gap.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     #[must_use]
     pub fn get(&self, replica: ReplicaId) -> u64 {
         self.entries.get(self.position(replica)).filter(|(found, _)| *found == replica).map_or(0, |(_, count)| *count)
     }
 
     /// Where the entry of a replica lies, or would go.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn position(&self, replica: ReplicaId) -> At {
         self.entries.find_key(replica.number(), self.recent, key)
     }
@@ -85,7 +85,7 @@ impl VersionVector {
     ///
     /// # Panics
     /// If the count is [`COUNTER_MAX`] already.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub fn increment<A: Author>(&mut self, mut author: A) -> A::Tick {
         let replica = author.id_for(|| self.iter().map(|(id, _)| id), |id| [self.get(id), 0]);
         let count = self.count_one(replica);
@@ -93,7 +93,7 @@ impl VersionVector {
         A::tick(replica, count)
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn count_one(&mut self, replica: ReplicaId) -> u64 {
         self.recent = self.position(replica);
         match self.entries.get_mut(self.recent) {
@@ -110,7 +110,7 @@ impl VersionVector {
     }
 
     /// Makes a version with one entry, whose count is above 0.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn single(replica: ReplicaId, count: u64) -> Self {
         Self { entries: Ordered::of((replica, count)), recent: At::default() }
     }
@@ -133,7 +133,7 @@ impl VersionVector {
     }
 
     /// Iterates over the entries above 0, ordered by replica.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, u64)> + '_ {
         self.entries.iter().copied()
     }
@@ -195,12 +195,12 @@ impl VersionVector {
 
 type Entry = (ReplicaId, u64);
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn key((replica, _): &Entry) -> u128 {
     replica.number()
 }
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn assert_countable(count: u64) {
     assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
 }

@@ -54,7 +54,7 @@ const WIDTHS: [(ColumnTag, usize); 4] =
 
 /// Returns the tag and the narrowest width for `count` integers from 0 up. `bits` has each bit that is set in any of
 /// them, and `varints_len` tells how many bytes they take as varints.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn unsigned_layout(count: usize, bits: u64, varints_len: impl FnOnce() -> usize) -> (ColumnTag, usize) {
     let (tag, width) =
         *WIDTHS.iter().find(|(_, width)| *width == 8 || bits >> (8 * width) == 0).expect("8 bytes hold any");
@@ -64,7 +64,7 @@ fn unsigned_layout(count: usize, bits: u64, varints_len: impl FnOnce() -> usize)
 }
 
 /// Reads an integer of one of the fixed widths.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn little_endian(octets: &[u8]) -> u64 {
     match *octets {
         [only] => only.into(),
@@ -234,7 +234,7 @@ impl Decoder<'_> {
     ///
     /// # Errors
     /// If the tag is unknown.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub fn tag(&mut self) -> Result<ColumnTag, DecodeError> {
         let byte = self.byte()?;
         TAGS.get(usize::from(byte)).copied().ok_or_else(|| self.error(DecodeErrorKind::Unknown(byte)))
@@ -259,7 +259,7 @@ impl Decoder<'_> {
     }
 
     /// Reads a column of one element. It does not convert values.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn only_element<T: Element>(&mut self) -> Result<T, DecodeError> {
         let tag = self.tag()?;
         T::read_one(tag, self)

@@ -172,13 +172,13 @@ impl Encoder<'_> {
 
 /// Returns the gap from the end of a column to a dot. Returns `None` if a segment has to name that dot in full: a gap
 /// can neither change the replica nor lead backwards.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn gap_to(column: Origin, first: Dot) -> Option<u64> {
     (column.replica == first.replica() && first.counter() > column.last).then(|| first.counter() - column.last - 1)
 }
 
 /// How many bytes a segment takes that begins at `first`, whose replica has this index.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn segment_len(column: Option<Origin>, first: Dot, index: u64) -> usize {
     match column.and_then(|column| gap_to(column, first)) {
         Some(..ESCAPE) => 1,

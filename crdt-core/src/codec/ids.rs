@@ -91,7 +91,7 @@ impl Ids {
     }
 
     /// Makes the table that a buffer lists, with each id in 16 bytes. Returns `None` if it has an id twice.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn listed(ids: &[[u8; 16]], seed: u64) -> Option<Self> {
         let table = Self { ids: ids.iter().map(|id| ReplicaId::from_bytes(*id)).collect(), index: Index::Ascending };
         if table.is_ascending() { Some(table) } else { table.keyed(seed) }
@@ -105,7 +105,7 @@ impl Ids {
     }
 
     /// Returns whether each id is above the one before it.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn is_ascending(&self) -> bool {
         self.ids.is_sorted_by(|before, after| before < after)
     }
@@ -166,7 +166,7 @@ impl Ids {
         self.ids.is_empty()
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(super) fn origin(&self) -> Option<Origin> {
         self.ids.first().map(|first| Origin { replica: *first, last: 0 })
     }

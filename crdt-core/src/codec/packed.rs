@@ -20,7 +20,7 @@ impl Default for Bounds {
 }
 
 impl Bounds {
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(super) fn include(&mut self, int: u64) {
         self.lowest = self.lowest.min(int);
         self.highest = self.highest.max(int);
@@ -156,7 +156,7 @@ impl Decoder<'_> {
     }
 
     /// Reads one packed integer, which is the base of a frame of width 0.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn only_packed(&mut self) -> Result<u64, DecodeError> {
         let base = self.varint()?;
         if self.byte()? == 0 { Ok(base) } else { Err(self.error(DecodeErrorKind::NotCanonical)) }

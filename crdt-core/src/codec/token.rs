@@ -33,7 +33,7 @@ pub(crate) enum Token<'b> {
 
 impl<'b> Token<'b> {
     /// Returns `None` for a list or a record.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn of(value: &'b Value) -> Option<Self> {
         Some(match value {
             Value::Null => Self::Null,
@@ -47,7 +47,7 @@ impl<'b> Token<'b> {
     }
 
     /// Returns `None` for a list or a record.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn to_value(self) -> Option<Value> {
         Some(match self {
             Self::Null => Value::Null,
@@ -94,7 +94,7 @@ impl<'b> Token<'b> {
     }
 
     /// Takes a token from the front of `rest`.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn read(rest: &mut &'b [u8]) -> Option<Self> {
         Some(match *rest.split_off_first()? {
             NULL => Self::Null,
@@ -121,7 +121,7 @@ pub(crate) fn write_varint(mut int: u64, out: &mut Vec<u8>) {
     out.push(int as u8);
 }
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn write_magnitude(mut int: u128, out: &mut Vec<u8>) {
     while int > u64::MAX.into() {
         out.push(int as u8 | 0x80);
@@ -131,14 +131,14 @@ fn write_magnitude(mut int: u128, out: &mut Vec<u8>) {
 }
 
 /// Writes a length and that many bytes, as of the name of a field.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(crate) fn write_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     write_varint(bytes.len() as u64, out);
     out.extend_from_slice(bytes);
 }
 
 /// Reads up to nine bytes of a varint, which hold 63 bits. Also returns whether more follow.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(crate) fn read_word(rest: &mut &[u8]) -> Option<(u64, bool)> {
     let mut word = 0;
     for at in 0..9 {
@@ -153,7 +153,7 @@ pub(crate) fn read_word(rest: &mut &[u8]) -> Option<(u64, bool)> {
     Some((word, true))
 }
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn read_magnitude(rest: &mut &[u8]) -> Option<i128> {
     let mut int = 0;
     for shift in [0, 63, 126] {
@@ -166,7 +166,7 @@ fn read_magnitude(rest: &mut &[u8]) -> Option<i128> {
     None
 }
 
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(crate) fn read_count(rest: &mut &[u8]) -> Option<usize> {
     if let [count @ ..0x80, after @ ..] = *rest {
         *rest = after;
@@ -176,7 +176,7 @@ pub(crate) fn read_count(rest: &mut &[u8]) -> Option<usize> {
 }
 
 /// Reads what [`write_bytes`] wrote.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(crate) fn read_bytes<'b>(rest: &mut &'b [u8]) -> Option<&'b [u8]> {
     let len = read_count(rest)?;
     rest.split_off(..len)

@@ -17,7 +17,7 @@ pub(crate) struct Order(AssertUnwindSafe<Once<Arc<[SlotId]>>>);
 
 impl Order {
     /// Returns the slots, from `sort` unless they are known.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn get_or(&self, sort: impl FnOnce() -> Vec<SlotId>) -> &[SlotId] {
         // Sorting inside the cell would poison it if a user's `Ord` panics, and would make other threads spin.
         self.0.get().map_or_else(|| self.keep(sort()), |slots| slots)
@@ -30,7 +30,7 @@ impl Order {
     }
 
     /// Call it when a key comes or goes.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn forget(&mut self) {
         if self.0.is_completed() {
             *self = Self::default();
@@ -55,13 +55,13 @@ pub(crate) struct SortedSlots<'a> {
 }
 
 impl<'a> SortedSlots<'a> {
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn kept(slots: &'a [SlotId]) -> Self {
         Self { kept: slots.iter(), ..Self::few([SlotId::FIRST; FEW_SLOTS], 0) }
     }
 
     /// Iterates over the first `len` of these slots.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn few(slots: [SlotId; FEW_SLOTS], len: usize) -> Self {
         let mut few = slots.into_iter();
         while few.len() > len {
@@ -74,7 +74,7 @@ impl<'a> SortedSlots<'a> {
 impl Iterator for SortedSlots<'_> {
     type Item = SlotId;
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn next(&mut self) -> Option<SlotId> {
         // Tests of costs count each slot that is visited.
         #[cfg(test)]
@@ -82,7 +82,7 @@ impl Iterator for SortedSlots<'_> {
         self.kept.next().copied().or_else(|| self.few.next())
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         let len = self.kept.len() + self.few.len();
         (len, Some(len))
@@ -90,7 +90,7 @@ impl Iterator for SortedSlots<'_> {
 }
 
 impl DoubleEndedIterator for SortedSlots<'_> {
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn next_back(&mut self) -> Option<SlotId> {
         self.kept.next_back().copied().or_else(|| self.few.next_back())
     }

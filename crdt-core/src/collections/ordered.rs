@@ -87,7 +87,7 @@ impl<T> Ordered<T> {
     }
 
     /// All items, if they lie in one chunk.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn as_slice(&self) -> Option<&[T]> {
         self.before.is_none().then(|| self.last.as_slice())
     }
@@ -167,7 +167,7 @@ impl<T> Ordered<T> {
     }
 
     /// An item with this key, or where it would go. In a long list, the place `recent` is tried first. It need not be valid.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn find_key<K: Ord>(&self, wanted: K, recent: At, key: impl Fn(&T) -> K) -> At {
         match self.as_slice() {
             // Counting takes no branch that depends on the keys.
@@ -401,7 +401,7 @@ impl<'o, T> Iterator for Items<'o, T> {
         }
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.front.len() + self.back.len(), None)
     }

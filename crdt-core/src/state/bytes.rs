@@ -133,7 +133,7 @@ fn begin(form: Form, table: &Ids) -> Encoder<'_> {
 }
 
 /// Writes the header of a buffer: its format, its form and its `count` ids.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 fn write_header(form: Form, count: usize, ids: impl Iterator<Item = ReplicaId>, to: &mut Encoder<'_>) {
     to.byte(FORMAT);
     to.byte((form as u8) << 5 | count.min(MANY_IDS) as u8);
@@ -419,7 +419,7 @@ impl<S: DotStore> Canonical for Delta<S> {
 impl<S: DotStore> Delta<S> {
     /// Reads the body of a delta that only adds. Its table of ids has just the replicas of its entries. That takes more
     /// than counting them, as a text can name a replica in full.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn read_additions(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         let seed = from.seed();
         if let Some((dot, entry)) = single::read_entry::<S>(from) {

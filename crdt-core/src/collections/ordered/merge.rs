@@ -13,7 +13,7 @@ pub(crate) type Unmatched<'o, T> = SmallVec<&'o T, 4>;
 
 impl<T> Ordered<T> {
     /// Makes a list of items that ascend already. If they fit into one chunk, they stay where they are.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn from_sorted(items: Chunk<T>) -> Self {
         let mut ordered = Self::default();
         if items.len() <= Self::FULL {
@@ -40,7 +40,7 @@ impl<T> Ordered<T> {
     /// `key`. Where a key repeats, only some of its items may be joined.
     ///
     /// It takes one pass over both, or, if `other` is much shorter, a search for each of its items.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(crate) fn join_matching<'o, K: Ord>(
         &mut self,
         other: &'o Self,

@@ -54,7 +54,7 @@ impl<S: DotStore> Entries<S> {
 
 /// Reads an outermost store with one entry. Returns `None`, and leaves the decoder as it was, if the bytes need the
 /// general path or are not canonical.
-#[cfg_attr(not(crdt_small), inline)]
+#[inline]
 pub(super) fn read_entry<S: DotStore>(from: &mut Decoder<'_>) -> Option<(Dot, S::Entry)> {
     #[cfg(test)]
     crate::short_paths::ShortPath::Read.is_open().then_some(())?;

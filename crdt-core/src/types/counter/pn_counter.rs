@@ -82,7 +82,7 @@ impl Total for UpDown {
         *sum += if part == Part::Up { change } else { -change };
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn join(&mut self, other: &Self) -> bool {
         self.up.join(&other.up) | self.down.join(&other.down)
     }

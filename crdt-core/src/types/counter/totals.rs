@@ -81,7 +81,7 @@ impl Total for u64 {
         *sum += change;
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn join(&mut self, other: &Self) -> bool {
         let grew = *other > *self;
         *self = (*self).max(*other);
@@ -140,12 +140,12 @@ impl<T> Row<T> {
     }
 
     /// The key of a row without a dot, which is the only one of its replica.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn key_alone(&self) -> u128 {
         self.replica.number()
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn has_dot(&self) -> bool {
         self.counter != 0
     }
@@ -296,7 +296,7 @@ impl<T: Total> Totals<T> {
     }
 
     /// What a replica has counted.
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     pub(super) fn of(&self, replica: ReplicaId) -> T {
         // A writer asks before each increment. Its row then lies where `alone_mut` looks first.
         let is_its = |row: &&Row<T>| row.key() == (replica, 0);
@@ -394,7 +394,7 @@ impl<T: Total> Totals<T> {
         grew
     }
 
-    #[cfg_attr(not(crdt_small), inline)]
+    #[inline]
     fn join_alone(&mut self, row: &Row<T>) -> bool {
         let (mine, sum) = self.find_alone(row.replica);
         join(mine, sum, &row.total)
