@@ -63,41 +63,45 @@ impl<T> Sort for [T] {
 /// Sorts in ascending order, in place and not stably.
 #[cfg(any(crdt_small, test))]
 fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
-    let sorted = |items: &[T], is_less: &mut dyn FnMut(&T, &T) -> bool| {
-        !items.array_windows().any(|[one, next]| is_less(next, one))
-    };
+    /// Runs on positions, so that it is compiled once for all types. `step` says whether the first of two items is
+    /// less, or swaps them if its last argument is true.
+    #[inline(never)]
+    fn sort_positions(len: usize, step: &mut dyn FnMut(usize, usize, bool) -> bool) {
+        // Most of what is sorted here is in order.
+        if !(1..len).any(|next| step(next, next - 1, false)) {
+            return;
+        }
 
-    // Most of what is sorted here is in order, or is one item.
-    if sorted(items, is_less) {
-        return;
-    }
-
-    // Both phases share one loop that sifts an item down. The first `len / 2` steps build the heap. Each later step
-    // swaps the greatest item to the end of the heap, which shrinks by one.
-    let mut step = items.len() + items.len() / 2;
-    while step > 0 {
-        step -= 1;
-        let (mut at, end) = if step >= items.len() {
-            (step - items.len(), items.len())
-        } else {
-            items.swap(0, step);
-            (0, step)
-        };
-        loop {
-            let mut child = 2 * at + 1;
-            if child >= end {
-                break;
+        // Both phases share one loop that sifts an item down. The first `len / 2` rounds build the heap. Each later
+        // round swaps the greatest item to the end of the heap, which shrinks by one.
+        for round in (0..len + len / 2).rev() {
+            let (mut at, end) = if round >= len {
+                (round - len, len)
+            } else {
+                step(0, round, true);
+                (0, round)
+            };
+            while 2 * at + 1 < end {
+                let left = 2 * at + 1;
+                let child = if left + 1 < end && step(left, left + 1, false) { left + 1 } else { left };
+                if !step(at, child, false) {
+                    break;
+                }
+                step(at, child, true);
+                at = child;
             }
-            if child + 1 < end && is_less(&items[child], &items[child + 1]) {
-                child += 1;
-            }
-            if !is_less(&items[at], &items[child]) {
-                break;
-            }
-            items.swap(at, child);
-            at = child;
         }
     }
+
+    if items.len() < 2 {
+        return;
+    }
+    sort_positions(items.len(), &mut |one, other, swaps| {
+        if swaps {
+            items.swap(one, other);
+        }
+        !swaps && is_less(&items[one], &items[other])
+    });
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::{Axis, Flow, RichText};
 use crate::Value;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::state::store::DotStore as _;
 use crate::value::{Element, Fields};
 
@@ -127,7 +128,7 @@ impl Export<'_> {
             .iter()
             .flat_map(|mark| [(mark.range.end, mark.key, None), (mark.range.start, mark.key, Some(mark.value))]);
         let mut ends = Vec::from_iter(ends);
-        crate::collections::sort::Sort::order(&mut ends[..]);
+        ends.order();
         let mut ends = ends.into_iter().peekable();
         let mut embeds = passage.embeds.iter().peekable();
         let mut open = BTreeMap::new();
