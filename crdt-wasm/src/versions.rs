@@ -161,8 +161,8 @@ pub fn sign_in(doc: u32, user: &[u8], from_start: u32) -> f64 {
 #[wasm_bindgen]
 pub fn author_of(doc: u32, id: &[u8], counter: f64) -> Vec<u8> {
     bytes(|out| {
-        let dot = Dot::new(convert::id(id)?, COUNTER_MAX.min(counter as u64));
         with(doc, |doc| {
+            let dot = Dot::new(convert::id(id)?, COUNTER_MAX.min(counter as u64));
             let authors = doc.authors();
             out.value(dot.and_then(|dot| authors.of(dot)).unwrap_or(&Value::Null));
             Ok(())
