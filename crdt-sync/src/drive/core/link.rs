@@ -57,8 +57,14 @@ impl Outgoing {
         }
     }
 
+    #[cfg_attr(not(feature = "tcp"), allow(dead_code, reason = "only a task joins frames into one write"))]
     pub(crate) fn bytes(&self) -> usize {
         self.queue.read(|queue| queue.bytes)
+    }
+
+    /// The bytes that wait behind the next frame. One large frame alone does not show that the peer is slow.
+    pub(super) fn bytes_behind_next(&self) -> usize {
+        self.queue.read(|queue| queue.bytes - queue.frames.front().map_or(0, Vec::len))
     }
 
     /// One end refused the other: the first reason is the reason.
@@ -154,6 +160,17 @@ mod tests {
         link.push(vec![0; 60], 100);
         link.push(vec![0; 60], 100);
         assert_eq!((link.bytes(), link.wait_next()), (0, None));
+    }
+
+    #[test]
+    fn the_next_frame_is_no_backlog() {
+        let link = Outgoing::new();
+        for (len, behind_next) in [(250, 0), (5, 5), (7, 12)] {
+            link.push(vec![0; len], 1_000);
+            assert_eq!(link.bytes_behind_next(), behind_next);
+        }
+        link.wait_next();
+        assert_eq!(link.bytes_behind_next(), 7);
     }
 
     #[test]

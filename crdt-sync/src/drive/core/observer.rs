@@ -11,7 +11,8 @@ use super::any::AnyReplica;
 use super::{Driver, Machine};
 use crate::primitives::{NodeError, PeerId, Steady};
 
-/// Above this many waiting bytes a link gets no gossip: edits go first.
+/// With more bytes than this behind its next frame, a link gets no gossip: edits go first. The next frame may be a
+/// large state of presence, which must not cost the state that follows it.
 const WAITING_BYTES_MAX: usize = 64 << 10;
 
 /// Gossip for one link.
@@ -137,7 +138,11 @@ impl Machine {
     /// Sends the gossip that observers have for single links. A congested link gets only what is essential.
     pub(super) fn send_addressed(&mut self) {
         for gossip in self.observers.iter_mut().flat_map(|observer| observer.take_addressed()) {
-            if self.links.get(&gossip.to).is_some_and(|link| gossip.is_essential || link.bytes() <= WAITING_BYTES_MAX) {
+            if self
+                .links
+                .get(&gossip.to)
+                .is_some_and(|link| gossip.is_essential || link.bytes_behind_next() <= WAITING_BYTES_MAX)
+            {
                 self.replica.gossip(gossip.to, gossip.bytes);
             }
         }
@@ -156,7 +161,7 @@ impl Machine {
     fn broadcast_gossip(&mut self, bytes: &[u8], except: Option<PeerId>, from: Option<PeerId>) {
         for (to, link) in &self.links {
             let is_meant = Some(*to) != except && from.is_none_or(|from| self.replica.forwards_gossip(from, *to));
-            if is_meant && link.bytes() <= WAITING_BYTES_MAX {
+            if is_meant && link.bytes_behind_next() <= WAITING_BYTES_MAX {
                 self.replica.gossip(*to, bytes.to_vec());
             }
         }
