@@ -2,8 +2,10 @@
 // The two builds of the wasm need different amounts of stack.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 
 import { connect, createDoc, t } from "crdt-wasm";
+import { build } from "vite";
 
 assert.ok(process.execArgv.includes("--no-liftoff"), "run this with test/run.mjs, which gives V8 its flags");
 
@@ -67,4 +69,52 @@ test("merging and encoding the deepest document need no more stack than is check
     assert.deepEqual(a.encode(), b.encode());
     [a, b].forEach((doc) => doc.dispose());
   }
+});
+
+test("nor does a short delta that removes the deepest map", async () => {
+  for (const [inner, edit] of EDITS) {
+    const [[a, here], [b]] = [nested(30, inner), nested(30, inner)];
+    edit(here);
+    b.merge(a.encode());
+    b.onChange(() => {});
+    const { promise, resolve } = Promise.withResolvers();
+    a.onDelta(resolve);
+    a.root.top.delete("k");
+    const delta = await promise;
+    atTheEnd(() => b.merge(delta));
+    assert.deepEqual(b.encode(), a.encode());
+    [a, b].forEach((doc) => doc.dispose());
+  }
+});
+
+/** The most arguments of a call that leave the stack enough room for `f`. Each takes eight bytes. */
+function argumentsBefore(f) {
+  let [fits, fails] = [0, 1 << 20];
+  while (fails - fits > 1) {
+    const count = (fits + fails) >> 1;
+    try {
+      Reflect.apply(() => f(), undefined, Array.from({ length: count }));
+      fits = count;
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      fails = count;
+    }
+  }
+  return fits;
+}
+
+test("a bundler keeps the checks, though their calls are never made", async () => {
+  const entry = fileURLToPath(new URL("../dist/ffi/room.js", import.meta.url));
+  const user = {
+    name: "user",
+    resolveId: (id) => (id.endsWith("user.js") ? "user.js" : undefined),
+    load: (id) => (id === "user.js" ? `import * as checks from ${JSON.stringify(entry)}; export const small = () => checks.room(), large = () => checks.largeRoom();` : undefined),
+  };
+  const options = { write: false, minify: true, lib: { entry: "user.js", formats: ["es"] } };
+  const [{ output }] = await build({ configFile: false, logLevel: "silent", plugins: [user], build: options });
+  const { small, large } = await import(`data:text/javascript,${encodeURIComponent(output[0].code)}`);
+
+  const [none, forSmall, forLarge] = [() => {}, small, large].map((check) => (check(), 8 * argumentsBefore(check)));
+  assert.ok(none - forSmall >= 12_000, `${none - forSmall} bytes`);
+  assert.ok(none - forLarge >= 96_000, `${none - forLarge} bytes`);
 });
