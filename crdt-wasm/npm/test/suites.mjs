@@ -5,13 +5,13 @@ import { join, relative } from "node:path";
 /** These folders need more than Node and Chromium, and run only by their names. */
 const APART = ["firefox", "hosts", "install", "mixed", "stores", "webkit"];
 /** These files are slow, or examine the shipped files. `shipped` has them, and `quick` has the others. */
-const SHIPPED = /^(bundle|cost|events|file|growth|instructions|leak|pack|upgrade|browser\/(bundlers|readme))\./;
+const SHIPPED = /^(bundle|cost|events|file|growth|instructions|leak|pack|small|upgrade|browser\/(bundlers|readme))\./;
 /** Only `long` has these. `controls` tests other tests, and `examples` installs each example. */
 const LONG = /^(controls|browser\/examples)\./;
 /** `shipped` runs these on the wasm for pages, too. */
 const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
+const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|small|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
 const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
 /** `soak` gives this file a step of its own. */
@@ -32,6 +32,7 @@ const V8_FLAGS = {
   "cost.test.mjs": ["--no-opt"],
   "growth.test.mjs": ["--no-opt", "--no-maglev"],
   "instructions.test.mjs": ["--no-opt", "--no-maglev"],
+  "small.test.mjs": ["--no-opt", "--no-maglev"],
   "stack.test.mjs": ["--no-liftoff"],
 };
 

@@ -86,8 +86,6 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   readonly subscribe: (listener: () => void) => () => void;
   /** @internal */
   readonly [START_SNAPSHOT]: () => Snapshot<S>;
-  /** Whether the document is stored and synced. */
-  readonly status: Pick<Field<Status>, "snapshot" | "subscribe">;
 
   /** @internal */
   constructor(inside: DocRuntime) {
@@ -97,7 +95,11 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     this.snapshot = root.snapshot as () => Snapshot<S>;
     this.subscribe = root.subscribe;
     this[START_SNAPSHOT] = root[START_SNAPSHOT] as () => Snapshot<S>;
-    this.status = inside.status;
+  }
+
+  /** Whether the document is stored and synced. */
+  get status(): Pick<Field<Status>, "snapshot" | "subscribe"> {
+    return this.inside.status;
   }
 
   /** The name of the document. Replicas merge only if they have the same name. */

@@ -6,7 +6,7 @@ import type { Deferred } from "../base/deferred.js";
 import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { Core } from "../fields/core.js";
-import { bytesOf, ok, seam } from "../ffi/wasm.js";
+import { ok, ownBytesOf, seam } from "../ffi/wasm.js";
 import type { PendingWrites } from "./writes.js";
 
 /** Edits that were left out of the deltas, and that a substitute still has to bring to the listeners. */
@@ -71,7 +71,7 @@ export class DeltaExport {
     if (what !== "version") ok(seam.show(doc, steady(), Date.now()));
     const ticket = ok(seam.flush(doc, steady(), Date.now()));
     machine.wake();
-    return [bytesOf(encode(doc)).slice(), ticket];
+    return [ownBytesOf(encode(doc)), ticket];
   }
 
   /** Like `take`, but resolves once the bytes are stored. */

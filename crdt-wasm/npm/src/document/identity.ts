@@ -150,14 +150,14 @@ export class WriterIdentity {
   }
 
   /**
-   * Gives the wasm the present and the earlier ids of this writer. From now on, it moves unsent edits to another id if
-   * somebody else has used theirs.
+   * Has the wasm move unsent edits to another id if somebody else has used theirs. Among the edits in a store, it knows
+   * those of this writer by the present and the earlier ids.
    */
   #guardAgainstReuse(): void {
     const earlier = (this.#kept?.id && this.#kept.earlier) ?? [];
     // Ids are 32 hex digits each, and are passed as one run of bytes.
-    const ids = this.#machine.replica + earlier.filter((id) => id.length === 32).join("");
-    ok(seam.guard(this.#machine.doc, unhex(ids)));
+    const ids = this.#kept && this.#machine.replica + earlier.filter((id) => id.length === 32).join("");
+    ok(seam.guard(this.#machine.doc, ids ? unhex(ids) : new Uint8Array()));
   }
 
   /**

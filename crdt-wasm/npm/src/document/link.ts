@@ -128,7 +128,7 @@ export class Links {
     if (!(inside.machine instanceof WasmDoc)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm: install and bundle only one");
     this.machine = inside.machine;
     inside.calls.asks.shareWithTabs(this);
-    inside.calls.acks.shareWithTabs(this);
+    inside.acks.shareWithTabs(this);
   }
 
   connect(to: Port | Hub): LinkHandle {
@@ -234,7 +234,7 @@ export class Links {
       seam.link_repair(machine.doc, number, steady(), Date.now());
       machine.poll();
     };
-    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.calls.acks.unacked > 0, () => machine.quietly(probe));
+    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.acks.unacked > 0, () => machine.quietly(probe));
     const tell = () => {
       const before = inside.arrivals.source;
       inside.arrivals.source = link;
@@ -393,7 +393,7 @@ export class Links {
         return true;
       case Happened.Gossip: {
         const wire = this.#wires.get(from.u32());
-        const bytes = from.block().slice();
+        const bytes = from.ownBlock();
         if (wire?.peer) this.#gossip.emit(wire.peer, bytes, wire);
         return true;
       }
@@ -414,10 +414,13 @@ export class Links {
   say(bytes: Uint8Array, from?: string, isFor = (_end: End): boolean => true): void {
     const { machine } = this;
     machine.quietly(() => {
+      let hasSaid = false;
       for (const [number, wire] of this.#wires) {
-        if (wire.peer && wire.peer !== from && isFor(wire)) seam.gossip(machine.doc, number, bytes);
+        if (!wire.peer || wire.peer === from || !isFor(wire)) continue;
+        seam.gossip(machine.doc, number, bytes);
+        hasSaid = true;
       }
-      machine.poll();
+      if (hasSaid) machine.poll();
     });
   }
 

@@ -12,7 +12,8 @@ import { Commits } from "../calls/commits.js";
 import { msOf, type VoterOptions } from "../calls/level.js";
 import type { Base } from "../fields/base.js";
 import { type Committed, Core, isRolledBack } from "../fields/core.js";
-import { checkSchema, type Schema } from "../fields/schema.js";
+import { rootOf } from "../fields/root.js";
+import type { Schema } from "../fields/schema.js";
 import { WasmDoc, type Outputs } from "../ffi/doc.js";
 import { readMove } from "../ffi/moves.js";
 import { answerOf, seam } from "../ffi/wasm.js";
@@ -53,6 +54,23 @@ interface Arrivals {
   readonly tasks: Map<string, () => void>;
 }
 
+/** The parts that ask other replicas, and wait for their answers. */
+interface Calls {
+  readonly asks: Asks;
+  readonly commits: Commits;
+}
+
+/** The parts that are built at their first use. The runtime has nothing to tell one that is missing. */
+interface Built {
+  acks?: Acks;
+  calls?: Calls;
+  conflicts?: Conflicts;
+  status?: StatusField;
+  recovery?: CrashRecovery;
+  /** The document as it was at the start. */
+  start?: DocRuntime;
+}
+
 export class DocRuntime implements Outputs {
   readonly definition: Definition;
   readonly machine: WasmDoc;
@@ -62,21 +80,18 @@ export class DocRuntime implements Outputs {
   readonly identity: WriterIdentity;
   readonly writes: PendingWrites;
   readonly deltas: DeltaExport;
-  readonly calls: { readonly acks: Acks; readonly asks: Asks; readonly commits: Commits };
-  readonly conflicts: Conflicts;
-  readonly status: StatusField;
   readonly arrivals: Arrivals = { source: undefined, tasks: new Map() };
   /** Made by the first link or presence. */
   links: Links | undefined;
-  readonly #recovery = new CrashRecovery(this);
-  /** The document as it was at the start. */
-  #start: DocRuntime | undefined;
+  readonly #hasVoters: boolean;
+  readonly #built: Built = {};
 
   constructor(definition: Definition, voters: VoterOptions = {}, stored?: Stored) {
     const { kept, loaded } = stored ?? ({} as Partial<Stored>);
     const { notices } = this;
-    checkSchema(definition.schema);
+    const root = rootOf(definition.schema);
     this.definition = definition;
+    this.#hasVoters = voters.voters !== undefined;
 
     const opening = {
       memory: !kept,
@@ -89,8 +104,7 @@ export class DocRuntime implements Outputs {
     const machine = (this.machine = new WasmDoc(definition.scope, opening));
     machine.outputs(this);
 
-    const acks = new Acks(machine, () => this.keeper?.storeAcksSoon());
-    for (const id of kept?.earlier ?? []) acks.include(id);
+    for (const id of kept?.earlier ?? []) this.acks.include(id);
     this.identity = new WriterIdentity(machine, kept, notices, {
       isClosed: () => this.core.closed,
       server: () => this.links?.server,
@@ -99,7 +113,7 @@ export class DocRuntime implements Outputs {
 
     const core = (this.core = new Core(
       machine,
-      definition.schema,
+      root,
       (committed, origin) => this.#onCommitted(committed, origin),
       (at, value) => notices.tell({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
       (at, found) => notices.tell({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
@@ -107,8 +121,6 @@ export class DocRuntime implements Outputs {
 
     if (kept) core.disownWriter();
 
-    const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
-    this.conflicts = new Conflicts(core);
     core.onFormConflict = (conflict) => {
       const { savepoint } = core;
       // A save that is rolled back overrules nobody. What the form could not write is lost either way.
@@ -116,7 +128,6 @@ export class DocRuntime implements Outputs {
         () => core.closed || (!conflict.local && isRolledBack(savepoint)) || this.conflicts.listeners.emit(conflict),
       );
     };
-    this.calls = { acks, asks, commits: new Commits(asks) };
 
     if (kept) [core.stores, core.inherits] = [true, kept.inherits ?? false];
     this.writes = new PendingWrites(
@@ -126,10 +137,29 @@ export class DocRuntime implements Outputs {
     this.deltas = new DeltaExport(core, this.writes, this.deferred);
     if (loaded) this.keeper?.loaded(loaded);
 
-    this.status = new StatusField(() => this.#currentStatus(), this.deferred);
+    // The status must know what the store holds, also if the wasm crashes before anybody has asked.
+    if (kept) this.status.snapshot();
     if (kept?.rolledBack) notices.tell({ kind: "rolledBack" });
     this.writes.watchPage();
     machine.poll();
+  }
+
+  get acks(): Acks {
+    return (this.#built.acks ??= new Acks(this.machine, () => this.keeper?.storeAcksSoon()));
+  }
+
+  get calls(): Calls {
+    if (this.#built.calls) return this.#built.calls;
+    const asks = new Asks(this.core, this.#hasVoters, (ticket) => this.writes.reach(ticket));
+    return (this.#built.calls = { asks, commits: new Commits(asks) });
+  }
+
+  get conflicts(): Conflicts {
+    return (this.#built.conflicts ??= new Conflicts(this.core));
+  }
+
+  get status(): StatusField {
+    return (this.#built.status ??= new StatusField(() => this.#currentStatus(), this.deferred));
   }
 
   get keeper(): Keeper | undefined {
@@ -137,13 +167,13 @@ export class DocRuntime implements Outputs {
   }
 
   get busy(): boolean {
-    return this.writes.isUnsaved || this.calls.asks.waiting;
+    return this.writes.isUnsaved || Boolean(this.#built.calls?.asks.waiting);
   }
 
   /** Both ends of a link have the same data. */
   synced(link: number, isServer: boolean): void {
     if (isServer) this.identity.syncedWithServer(link);
-    this.status.update();
+    this.#built.status?.update();
   }
 
   refused(link: Link, cause: unknown): void {
@@ -155,12 +185,14 @@ export class DocRuntime implements Outputs {
     const answer = answerOf(seam.merge(machine.doc, bytes, steady(), Date.now()));
     const grew = answer.byte() === 1;
     const waiting = answer.u32();
-    const [before, linked] = [deltas.origin, arrivals.source];
+    const before = deltas.origin;
+    const linked = arrivals.source;
     deltas.origin = arrivals.source = origin;
     try {
       machine.poll();
     } finally {
-      [deltas.origin, arrivals.source] = [before, linked];
+      deltas.origin = before;
+      arrivals.source = linked;
     }
     return { grew, waiting };
   }
@@ -203,15 +235,15 @@ export class DocRuntime implements Outputs {
     this.core.takeArrived();
     this.deferred.run();
     this.deltas.sendOwed();
-    this.calls.asks.deliver();
+    this.#built.calls?.asks.deliver();
     this.core.deliver();
-    this.calls.acks.tellTabs();
-    this.status.update();
+    this.#built.acks?.tellTabs();
+    this.#built.status?.update();
   }
 
   broken(cause: unknown): void {
-    this.calls.asks.end(new CrdtError("POISONED", "crdt-wasm crashed before there was an answer", { cause }));
-    this.#recovery.begin(cause);
+    this.#built.calls?.asks.end(new CrdtError("POISONED", "crdt-wasm crashed before there was an answer", { cause }));
+    (this.#built.recovery ??= new CrashRecovery(this)).begin(cause);
   }
 
   happened(what: Happened, from: Reader): void {
@@ -292,7 +324,7 @@ export class DocRuntime implements Outputs {
         );
     }
     this.identity.takeLent();
-    this.status?.update();
+    this.#built.status?.update();
   }
 
   /**
@@ -302,13 +334,13 @@ export class DocRuntime implements Outputs {
   startFrom(initial: Uint8Array | undefined, isMerged = true): void {
     if (initial && isMerged) this.merge(initial, undefined);
     if (page.document === undefined) return;
-    this.core.start = (at) => at.twin((this.#start ??= this.#copyFromState(initial)).core.root as Base<unknown>);
+    this.core.start = (at) => at.twin((this.#built.start ??= this.#copyFromState(initial)).core.root as Base<unknown>);
   }
 
   /** Closes the document. Resolves when all edits are stored, and rejects if the last write fails. A later call does nothing. */
   async close(): Promise<void> {
     const { core, keeper, machine, writes } = this;
-    if (!core.closed) this.conflicts.close();
+    if (!core.closed) this.#built.conflicts?.close();
     if (core.closed) return;
     core.closed = true;
     core.rows = undefined;
@@ -318,8 +350,8 @@ export class DocRuntime implements Outputs {
 
     // The last edits reach the links and `onDelta`. With a store, they do so once they are stored.
     if (!keeper && (this.links || this.deltas.hasListeners) && !core.isEditing) machine.quietly(() => writes.flush());
-    this.calls.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
-    this.#start?.machine.dispose();
+    this.#built.calls?.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
+    this.#built.start?.machine.dispose();
     this.identity.giveBack();
     this.links?.beginClosing();
     this.identity.close();
@@ -332,7 +364,7 @@ export class DocRuntime implements Outputs {
 
     // A failure before this call was reported when it happened. Nobody listens for a later one.
     const wasReported = keeper.failure;
-    await this.#recovery.done;
+    await this.#built.recovery?.done;
     try {
       const hadFailed = wasReported && keeper.failure;
       if (!keeper.failure) machine.quietly(() => writes.finish());
@@ -346,8 +378,9 @@ export class DocRuntime implements Outputs {
   /** Closes the links, and frees the document's memory in the wasm. */
   #free(): void {
     this.links?.closeAll();
-    // The status outlives the machine, so it takes a last look.
-    this.status.snapshot();
+    // The status outlives the machine, so it takes a last look. This count is all that a later one would ask the machine.
+    void this.acks.unacked;
+    this.#built.status?.snapshot();
     this.machine.dispose();
   }
 
@@ -369,7 +402,7 @@ export class DocRuntime implements Outputs {
       this.notices.tell({ kind: "storageFailed", cause: failure.cause }, "");
       this.writes.fail(failure);
     }
-    this.status?.update();
+    this.#built.status?.update();
   }
 
   /** Follows the move of unsent edits to a new replica id, which happens when another writer has used theirs. */
@@ -419,7 +452,7 @@ export class DocRuntime implements Outputs {
 
   /** Computes the status. A server that is in sync counts as `syncing` until it has acknowledged all local edits. */
   #currentStatus(): Status {
-    const { unacked } = this.calls.acks;
+    const { unacked } = this.acks;
     const server = this.links?.serverState ?? "none";
     return {
       link: this.links?.state ?? "offline",
@@ -436,10 +469,10 @@ export class DocRuntime implements Outputs {
 
 /**
  * Validates the options `keepFresh` and `voters`, and encodes them for the wasm: the milliseconds, then 16 bytes for
- * each id. Without voters, it returns no bytes unless `keepFresh` is a valid time above 0.
+ * each id. Without voters, it returns nothing unless `keepFresh` is a valid time above 0.
  */
-function encodeVoters({ voters, keepFresh }: VoterOptions): Uint8Array {
-  if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return new Uint8Array();
+function encodeVoters({ voters, keepFresh }: VoterOptions): Uint8Array | undefined {
+  if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return undefined;
   if (voters?.length === 0) throw new CrdtError("OUT_OF_RANGE", "the option voters needs at least one id");
   const fresh = keepFresh === undefined ? 0 : msOf("keepFresh", keepFresh);
   const to = new Writer(1024);

@@ -78,9 +78,9 @@ const START: Status = Object.freeze({
 
 /** A field that is told to look again, and tells only what differs. */
 export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"> {
-  #last: Status;
+  #last = START;
   /** What listeners know. */
-  #told: Status;
+  #told = START;
   #late = false;
   #isDue = false;
   readonly #look: () => Status;
@@ -91,7 +91,6 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
     readonly deferred: Deferred,
   ) {
     this.#look = look;
-    this.#last = this.#told = Object.freeze(look());
   }
 
   readonly [START_SNAPSHOT] = (): Status => START;

@@ -27,7 +27,7 @@ export const hasUnsent = (doc: StoredDoc<Schema>): boolean => doc.status.snapsho
 /** @internal Counts all that came since then as unsent. A copy or an import has other writers, but may exist only on this device. */
 export function countAsUnsent(doc: StoredDoc<Schema>, before: Inspection["seen"] = {}): void {
   const { keeper, status } = doc.inside;
-  const { acks } = doc.inside.calls;
+  const { acks } = doc.inside;
   for (const [writer, runs] of Object.entries(doc.inspect().seen)) if (String(runs) !== String(before[writer])) acks.includeImported(writer);
   keeper?.storeAcksSoon();
   keeper?.storeAcks();

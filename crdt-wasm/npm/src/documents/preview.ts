@@ -55,8 +55,8 @@ export function previewOf<S extends Schema>(options: DocOptions<S>): Preview<S> 
  * author. If no user is known yet, `pass` is called again once one signs in.
  */
 function attribute<S extends Schema>(preview: MemoryDoc<S>, stored: StoredDoc<S>, pass: () => void): void {
-  const { calls, core, deferred } = stored.inside;
-  calls.acks.include(preview.replicaId);
+  const { acks, core, deferred } = stored.inside;
+  acks.include(preview.replicaId);
 
   const user = core.user || preview.inside.core.user;
   if (user) {

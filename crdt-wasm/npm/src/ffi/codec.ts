@@ -2,7 +2,7 @@ import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { keepUnwrapped } from "../base/foreign.js";
 import { disposable } from "../base/host.js";
-import { bytesOf, checkTotal, currentInstance, ok, seam } from "./wasm.js";
+import { checkTotal, currentInstance, ok, ownBytesOf, seam } from "./wasm.js";
 
 /** The number of a codec, and in which instance. */
 interface Held {
@@ -29,9 +29,7 @@ export class DeltaCodec {
 
   /** The message to send for the bytes of `onDelta`. Other bytes, such as those of `deltaSince`, pass through unchecked. */
   pack(bytes: Uint8Array): Bytes {
-    const answer = this.#run(bytes, 0);
-    // A view of a short array costs more than a copy.
-    return answer[0] === 0 ? answer.slice(1) : bytesOf(answer);
+    return ownBytesOf(this.#run(bytes, 0));
   }
 
   /**

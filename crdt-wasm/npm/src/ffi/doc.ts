@@ -36,7 +36,7 @@ export interface Opening {
   /** What it is opened from. */
   loaded: Loaded | undefined;
   /** Those who vote, as the seam takes them. */
-  voters: Uint8Array;
+  voters: Uint8Array | undefined;
   /** How many of its writes others may lack. */
   window: number | undefined;
 }
@@ -94,11 +94,13 @@ export class WasmDoc {
 
   constructor(scope: Uint8Array, opening: Opening) {
     const flags = (opening.tab ? OpenFlag.Tab : 0) | (opening.memory ? OpenFlag.Memory : 0) | (opening.heir ? OpenFlag.Heir : 0);
-    const about = new Uint8Array([...scope, ...opening.voters]);
+    const about = opening.voters ? Uint8Array.of(...scope, ...opening.voters) : scope;
     this.#open = (loaded) => {
       const [instance, number] = loaded ? [loaded.instance, loaded.number] : begin();
       if (instance !== currentInstance()) throw new CrdtError("POISONED", "crdt-wasm crashed while this was opened");
-      const doc = ok(seam.open(about, randomBytes(16), randomBytes(32), flags, number, steady(), Date.now()));
+      // A draw costs the same for any length, so one serves both the id and the seed.
+      const random = randomBytes(48);
+      const doc = ok(seam.open(about, random.slice(0, 16), random.slice(16), flags, number, steady(), Date.now()));
       if (opening.window) ok(seam.set_window(doc, opening.window));
       return doc;
     };

@@ -1,4 +1,4 @@
-import { type Bytes, isBytes, Reader } from "../base/bytes.js";
+import { type Bytes, isBytes, partOf, Reader } from "../base/bytes.js";
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
 import { soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
@@ -70,7 +70,13 @@ export function ok(answer: number): number {
 /** Bytes that Rust answered, without the code. */
 export function bytesOf(answer: Bytes): Bytes {
   if (answer[0] !== 0) throw refused(answer[0] ?? 0);
-  return answer.subarray(1);
+  return partOf(answer, 1);
+}
+
+/** A copy of them, for the application. */
+export function ownBytesOf(answer: Bytes): Bytes {
+  if (answer[0] !== 0) throw refused(answer[0] ?? 0);
+  return answer.slice(1);
 }
 
 /** Bytes that Rust answered, to be read. */
@@ -101,7 +107,10 @@ function guard(call: Call, takesAny: boolean): Call {
     if (!ready) throw new CrdtError("NOT_READY", 'the wasm has not started: import "crdt-wasm" in this module, or with crdt-wasm/slim, call await init(…) first');
     if (spoilt) renew();
     if (takesAny) {
-      for (const bytes of [a, b, c, e]) checkLength(bytes);
+      checkLength(a);
+      checkLength(b);
+      checkLength(c);
+      checkLength(e);
       largeRoom();
     } else room();
     try {
@@ -129,7 +138,7 @@ function renew(): void {
 }
 
 function checkLength(bytes: unknown): void {
-  if (isBytes(bytes)) checkTotal(bytes.length);
+  if (typeof bytes === "object" && isBytes(bytes)) checkTotal(bytes.length);
 }
 
 /** @throws `TOO_LARGE` for more than memory has room for. */

@@ -21,6 +21,8 @@ export interface Layout {
   /** By their stored names, and in the order of those. */
   readonly byKey: ReadonlyMap<string, Part>;
   readonly sorted: readonly Part[];
+  /** Whether a field has items or keys, or is JSON. */
+  readonly hasContainers: boolean;
 }
 
 const layouts = new WeakMap<AnyType, Layout>();
@@ -48,7 +50,7 @@ function makeLayout(struct: AnyType): Layout {
   const sorted = [...byKey]
     .sort(([one], [other]) => byCodePoint(one.toWellFormed(), other.toWellFormed()))
     .map(([, part]) => part);
-  const layout = { byName, byKey, sorted };
+  const layout = { byName, byKey, sorted, hasContainers: sorted.some(({ type }) => type.item ?? type.json) };
   layouts.set(struct, layout);
   return layout;
 }

@@ -21,7 +21,6 @@ export class StructField extends Base<Plain> {
   /** How many fields were here when it was looked through last. */
   #size = 0;
   #largest = 0;
-  #hasContainers: boolean | undefined;
   /** The fields in which it has found another type. */
   #mixed: Set<string> | undefined;
 
@@ -67,7 +66,7 @@ export class StructField extends Base<Plain> {
     const { core } = this;
     this.reach((handle) => {
       const size = ok(seam.size(core.doc, handle));
-      if (size === this.#size && !(this.#hasContainers ??= Object.values(this.type.fields as Schema).some(({ item, json }) => item ?? json))) return;
+      if (size === this.#size && (size === 0 || !this.#layout.hasContainers)) return;
       const from = answerOf(seam.other_types(core.doc, handle, size > this.#largest ? SAMPLES : 1));
       [this.#size, this.#largest] = [size, Math.max(size, this.#largest)];
       while (!from.done) {

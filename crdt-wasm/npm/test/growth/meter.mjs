@@ -41,6 +41,19 @@ export function takeBlocks(withLibraries = true, withGlue = true) {
   return count;
 }
 
+/** Calls a function. Returns how often it has called each function and constructor of the package, by name. */
+export function callsOf(f) {
+  const calls = new Map();
+  takeBlocks();
+  f();
+  engine.post("Profiler.takePreciseCoverage", (_, { result }) => {
+    for (const { functionName, ranges } of result.filter(({ url }) => url.includes("/dist/")).flatMap(({ functions }) => functions)) {
+      if (ranges[0].count > 0) calls.set(functionName, (calls.get(functionName) ?? 0) + ranges[0].count);
+    }
+  });
+  return calls;
+}
+
 /** Calls a function. Returns the lengths of the arrays that the engine searched, copied or shifted for it, which no block shows. */
 export function elementsOf(f) {
   let count = 0;
