@@ -28,6 +28,7 @@ type Journey = (library: Library, share: number, trace: Patch[]) => Promise<Rows
 export const SHARES = { keys: 0.02, cards: 0.1, text: 0.01 };
 export const [FIRST_KEYS, PACED_KEYS, PAUSE_MS] = [1_000, 3_000, 150];
 export const [FRAMES, MOVED] = [60, 200];
+const NOTES = 1_000;
 
 /** The time and the bytes of one edit, whose delta a second replica merges. */
 async function typed(library: Library, patches: Patch[], codec?: Library["codec"]) {
@@ -208,6 +209,31 @@ const largeText: Journey = async (library, share) => {
   return { load, sync };
 };
 
+/** Makes many small documents, and loads them again. The figures are for one document. */
+const notes: Journey = async (library, share) => {
+  const titles = Array.from({ length: part(NOTES, share) }, (_, nth) => `Note ${nth}`);
+  const [created, made] = await timed(() =>
+    titles.map((title) => {
+      const note = library.open();
+      note.splice(0, 0, "Buy green tea");
+      note.setValue(title);
+      return note;
+    }),
+  );
+  const saved = made.map((note) => note.encode());
+  for (const note of made) await note.dispose();
+
+  const [loaded, shown] = await timed(() =>
+    saved.map((bytes) => {
+      const note = library.open(bytes);
+      return { note, text: note.text(), title: note.value() };
+    }),
+  );
+  check(shown.every(({ text, title }, nth) => text === "Buy green tea" && String(title) === titles[nth]));
+  for (const { note } of shown) await note.dispose();
+  return { "new note": created / titles.length, "loaded note": loaded / titles.length };
+};
+
 export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   keys: [keystrokes, SHARES.keys],
   paced: [pacedKeystrokes, SHARES.keys],
@@ -215,6 +241,7 @@ export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   shapes: [shapes, 1],
   shapesRead: [shapesRead, 1],
   text: [largeText, SHARES.text],
+  notes: [notes, SHARES.cards],
 };
 
 /** The best of some rounds, in which the libraries take turns. */

@@ -30,6 +30,8 @@ const ROWS: Record<string, [words: string, isBytes?: true]> = {
   "drag read": ["the same drag if the listener reads every change"],
   load: ["load and read 10 MB of text"],
   sync: ["the same for a client that syncs"],
+  "new note": ["create a small document, and make two edits"],
+  "loaded note": ["open a small document from its bytes, and read it"],
   "memory of cards": ["memory after storing the cards", true],
   "memory of text": ["memory after storing the text", true],
   download: ["download of a page, with brotli", true],
