@@ -43,15 +43,29 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
     })
 }
 
-/// The data of each item of a list, or node of a tree.
+/// What shows at a path below each item of a list, node of a tree, or key of a map. A key stands before its data.
 #[wasm_bindgen]
-pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
+pub fn read_items(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
     with_view(doc, handle, &mut |view, out| {
+        let path = In::new(path).path()?;
         for (_, item) in view.items() {
-            out.data(&item.read());
+            write_below(item, &path, out);
         }
+        view.visit_entries(&mut |key, value| {
+            out.value(key);
+            write_below(value, &path, out);
+        });
         Ok(())
     })
+}
+
+fn write_below(start: View<'_>, path: &[Step], out: &mut Out) {
+    out.data(&descend(start, path).map_or_default(View::read));
+}
+
+/// Returns the place at a path, which may be empty, or `None` if the schema has no such place.
+fn descend<'a>(start: View<'a>, path: &[Step]) -> Option<View<'a>> {
+    path.iter().try_fold(start, |at, step| at.below(step).or_else(|| at.empty_below(step)))
 }
 
 /// Plans the edits that lead to some data, or says why there are none. The first `scope` steps of a path decide on its history.
@@ -328,7 +342,6 @@ impl Doc {
     }
 
     pub(crate) fn view_at(&self, path: &[Step]) -> Result<View<'_>, Code> {
-        let root = View::new(&self.shape, Stored::Record(self.data()));
-        path.iter().try_fold(root, |at, step| at.below(step).or_else(|| at.empty_below(step))).ok_or(Code::Schema)
+        descend(View::new(&self.shape, Stored::Record(self.data())), path).ok_or(Code::Schema)
     }
 }

@@ -268,6 +268,31 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Visits the keys of a map of data types in ascending order, each with its value.
+    pub fn visit_entries(self, visit: &mut dyn FnMut(&Value, Self)) {
+        let Stored::Map(map) = self.stored else { return };
+        let shape = self.shape.item();
+        let mut visit_shown = |key, slot| {
+            if self.shape.shows_key(key) {
+                visit(key, self.in_slot(shape, slot));
+            }
+        };
+
+        if self.shape.of == Type::WholeMap {
+            for (key, node) in map.iter() {
+                if let Some(Some(value)) = node.as_whole() {
+                    visit_shown(key, Slot::Item(value));
+                }
+            }
+        } else {
+            for (key, kind) in map.keys() {
+                if Some(kind) == shape.kind() {
+                    visit_shown(key, Slot::Key(map, key));
+                }
+            }
+        }
+    }
+
     /// The steps that may lead to something, ascending unless they are items.
     #[must_use]
     pub fn steps(self) -> Vec<Step> {

@@ -10,9 +10,9 @@ import { seam } from "../dist/ffi/wasm.js";
 
 const HISTORIES = process.env.SHORT ? 60 : 300;
 
-/** The same schema with a check that all values pass. An item that holds one is read field by field. */
-const checked = (shape) => t.struct({ data: typeOf(t, shape), other: t.lwwRegister({ check: () => true }) });
-const unchecked = (shape) => t.struct({ data: typeOf(t, shape), other: t.lwwRegister() });
+/** The same schema with numbers as the keys of an empty map. An item that holds one is read field by field. */
+const byField = (shape) => t.struct({ data: typeOf(t, shape), other: t.map(t.counter(), { keys: "number" }) });
+const flat = (shape) => t.struct({ data: typeOf(t, shape), other: t.map(t.counter()) });
 
 /** The paths of the objects that two snapshots share. */
 function shared(one, other, path = "", paths = new Set()) {
@@ -41,9 +41,9 @@ test("items that are read in one buffer show and share what they do when they ar
     const dice = new Dice().reset(seed);
     const [shape, list] = [dice.shape(dice.below(3), false), dice.of(["list", "wholeList"])];
     const open = (item, initial) => createDoc({ schema: { items: t[list](item(shape)) }, documentId: "d", initial });
-    const first = open(checked);
+    const first = open(byField);
     first.root.items.assign(dice.some(2, 4, () => ({ data: dice.data(shape) })));
-    const writers = [first, open(checked, first.encode())];
+    const writers = [first, open(byField, first.encode())];
     const edit = (doc) => {
       const { data } = doc.root.items.at(dice.below(doc.root.items.length));
       data.assign(dice.vary(shape, data.snapshot()));
@@ -52,7 +52,7 @@ test("items that are read in one buffer show and share what they do when they ar
     for (let left = 4; left > 0; left--) edit(writers[left % 2]);
     first.merge(writers[1].encode());
 
-    const readers = [unchecked, checked].map((item) => open(item, first.encode()));
+    const readers = [flat, byField].map((item) => open(item, first.encode()));
     if (dice.oneIn(2)) for (const doc of readers) doc.root.items.subscribe(() => {});
     const [lookups, without] = readers.map((doc) => lookupsOf(() => doc.root.items.snapshot()));
     assert.ok(without > 0);

@@ -82,6 +82,11 @@ export function checkText(text: string): string {
   return text;
 }
 
+/** Whether this is a text that can certainly be encoded. */
+export function isShortText(value: unknown): value is string {
+  return typeof value === "string" && value.length < BYTES_MAX / 4 && value.isWellFormed();
+}
+
 export function writeText(text: string, to: Writer): void {
   if (!to.shortAscii(text)) to.bytes(utf8(checkText(text)));
 }

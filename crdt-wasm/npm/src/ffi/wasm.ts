@@ -55,6 +55,9 @@ export function onBroken(listener: (cause: unknown) => void): void {
   breaks.add(listener);
 }
 
+/** Counts the calls of the seam. While it stays the same, so do all documents. */
+export let crossings = 0;
+
 export function refused(code: number): CrdtError {
   const name = CODES[code];
   if (!name) throw new Error(`unknown error code ${code}`);
@@ -113,6 +116,7 @@ function guard(call: Call, takesAny: boolean): Call {
       checkLength(e);
       largeRoom();
     } else room();
+    crossings++;
     try {
       return call(a, b, c, d, e, f, g);
     } catch (cause) {

@@ -1,4 +1,5 @@
 import { Base } from "./base.js";
+import { readLeaf } from "./column.js";
 import { unhex } from "../base/bytes.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
@@ -9,18 +10,23 @@ abstract class Counting extends Base<number | bigint> {
    * @throws `OUT_OF_RANGE` beyond 2^53, where numbers lose digits: use {@link valueBigInt} there.
    */
   get value(): number {
-    const value = this.make();
+    const value = readLeaf(this) ?? 0;
     if (typeof value === "bigint") throw this.refusal("OUT_OF_RANGE", "the count is beyond 2^53: use valueBigInt");
     return value;
   }
 
   /** The count, exact at any size. */
   get valueBigInt(): bigint {
-    return BigInt(this.make());
+    return BigInt(readLeaf(this) ?? 0);
   }
 
   /** @internal */
   override make(): number | bigint {
+    return this.readKey();
+  }
+
+  /** @internal */
+  readKey(): number | bigint {
     const { doc } = this.core;
     return this.reach((handle) => {
       const value = seam.counter(doc, handle);

@@ -1,11 +1,12 @@
 import { Base } from "./base.js";
+import { readLeaf } from "./column.js";
 import { seam } from "../ffi/wasm.js";
 
 /** A flag. If it is switched on and off at the same time, `t.ewFlag` is on and `t.dwFlag` is off, on all replicas. */
 export class Flag extends Base<boolean> {
   /** Whether it is on. */
   get value(): boolean {
-    return this.ask(seam.flag) === 1;
+    return readLeaf(this) ?? false;
   }
 
   /** Switches it on. */
@@ -25,6 +26,11 @@ export class Flag extends Base<boolean> {
 
   /** @internal */
   override make(): boolean {
-    return this.value;
+    return this.readKey();
+  }
+
+  /** @internal */
+  readKey(): boolean {
+    return this.ask(seam.flag) === 1;
   }
 }

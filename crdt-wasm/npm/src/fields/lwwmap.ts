@@ -1,11 +1,12 @@
 import { Base } from "./base.js";
+import { lookUp, readingAhead } from "./column.js";
 import { readData, readIndex } from "./plain/read.js";
 import { entriesOf, type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
-import { keysOf } from "./tree.js";
+import { keysOf, valuesOf } from "./tree.js";
 import { Writer } from "../base/bytes.js";
-import { readValue, type Value } from "../base/values.js";
+import { isShortText, readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import { StepType } from "../ffi/tables.js";
 
@@ -22,6 +23,18 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** The value under a key; `undefined` if there is none, or if it fails the schema's check. Fast, even in a large map. */
   get(key: string): T | undefined {
+    // A value that fails its check causes a notice, whose listener may write while a column is being read.
+    return this.type.check ? this.readKey(key) : lookUp(this, key);
+  }
+
+  /** @internal */
+  override readColumn(): [string[], T[]] {
+    const { tree } = this.#all;
+    return [keysOf(tree), valuesOf(tree)];
+  }
+
+  /** @internal */
+  readKey(key: string): T | undefined {
     if (!this.core.shadow) return this.#all.get(key);
     // After its first edit, a commit has a cache of its own. To fill that would read the whole map, so this reads one key.
     if (typeof key !== "string" || !key.isWellFormed() || !this.has(key)) return undefined;
@@ -48,6 +61,10 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** Whether there is a value under a key, including one that fails the schema's check. Fast, even in a large map. */
   has(key: string): boolean {
+    // Without a check, `get` shows all values. Its first call reads the whole map, which only a series is worth.
+    const settled = this.type.check || !isShortText(key) ? undefined : readingAhead(this);
+    if (settled?.columns.isDue(key)) return this.get(key) !== undefined;
+
     const bytes = this.encode(key, "key");
     return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
   }
@@ -88,6 +105,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** @internal */
   override note(key: Value, value?: Value): void {
+    super.note(key);
     if (typeof key === "string") this.#sorted.note(key, value as T | undefined);
   }
 

@@ -1,10 +1,11 @@
+import { lookUp } from "./column.js";
 import { Entries } from "./entries.js";
 import { ItemData } from "./plain/assign.js";
 import { entriesOf, type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
 import { type AssignOptions, hasCreatedKeys, KINDS, type Plain } from "./schema.js";
-import { readValue, type Value } from "../base/values.js";
+import { isShortText, readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
 /**
@@ -23,6 +24,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
    * @throws `BAD_VALUE` for a key of the wrong type, like all methods that take a key.
    */
   get(key: K): F {
+    this.checkKey(key);
     return this.faceOf(key) as F;
   }
 
@@ -33,7 +35,19 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** Whether a key exists. */
   has(key: K): boolean {
-    return this.entry(key).ask(seam.there) === 1;
+    this.checkKey(key);
+    return lookUp(this, key) !== undefined;
+  }
+
+  /** @internal Asks the wasm, and returns the key if it exists. */
+  readKey(key: K): K | undefined {
+    return this.entry(key).ask(seam.there) === 1 ? key : undefined;
+  }
+
+  /** @internal */
+  override readColumn(): [K[], K[]] {
+    const keys = this.readKeys();
+    return [keys, keys];
   }
 
   /** The number of keys. */
@@ -54,7 +68,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
         const keys = map.readKeys();
         return [keys, keys];
       },
-      look: (key) => (map.has(key) ? key : undefined),
+      look: (key) => map.readKey(key),
     });
     return map.#keys.tree;
   }
@@ -76,7 +90,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** The keys and their fields. */
   *[Symbol.iterator](): Iterator<[K, F]> {
-    for (const key of this.keys()) yield [key, this.get(key)];
+    for (const key of this.keys()) yield [key, this.faceOf(key) as F];
   }
 
   /** @internal Whether this can be a key. */
@@ -91,7 +105,16 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   }
 
   /** @internal */
+  override checkKey(key: K): void {
+    if (typeof key !== "string" || !this.takes(key) || !isShortText(key)) this.bytesOf(key);
+  }
+
+  /** @internal */
+  override idsInOrder(): undefined {}
+
+  /** @internal */
   override note(key: Value): void {
+    super.note(key);
     if (!this.takes(key)) return;
     this.#sorted.note(key);
     this.#keys?.note(key);
@@ -112,9 +135,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** @internal */
   readAll(): [K[], S[]] {
-    this.kept = new Map();
-    const keys = this.readKeys();
-    const values = keys.map((key) => this.keep(key));
+    const [keys, values] = this.keepAll(() => this.readKeys());
     // A register whose value fails its check shows nothing.
     const isShown = (_: unknown, at: number) => values[at] !== undefined;
     return [keys.filter(isShown), values.filter(isShown)];
@@ -122,7 +143,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** @internal */
   look(key: K): S | undefined {
-    if (this.has(key)) return this.keep(key);
+    if (this.readKey(key) !== undefined) return this.keep(key);
     this.kept.delete(key);
     return undefined;
   }

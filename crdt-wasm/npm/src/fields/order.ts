@@ -15,6 +15,17 @@ const SEARCHED_MAX = 4;
 /** The ids of the items in each snapshot of a list. By them, `assign` finds the items of an older one. */
 export const idsOfSnapshots = new WeakMap<readonly unknown[], readonly string[]>();
 
+/** Whether two plain snapshots have the same content, and their lists the same items. */
+export function isSame(one: unknown, other: unknown): boolean {
+  if (one === other) return true;
+  if (Object(one) !== one || Object(other) !== other || Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+  const ones = partsOf(one as object);
+  const others = partsOf(other as object);
+  return ones.length === others.length && ones.every((part, at) => isSame(part, others[at]));
+}
+
+const partsOf = (snapshot: object): unknown[] => [...(idsOfSnapshots.get(snapshot as []) ?? Object.keys(snapshot)), ...Object.values(snapshot)];
+
 /** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
 export class Order<V> {
   #ids: string[] = [];
@@ -46,6 +57,7 @@ export class Order<V> {
   /** The present values, frozen: the same array until something differs. */
   get values(): readonly V[] {
     const changed = this.#changed;
+    if (changed?.size === 0) return this.#shown;
     this.#changed = new Set();
     try {
       if (!(changed ? this.#follow(changed) : this.#readAll())) this.#shown = Object.freeze(this.#values.slice());

@@ -116,7 +116,7 @@ export class Overwrites {
 
   /**
    * Applies one write to its mirror, and appends it to `changes` if the value differs. `ids` gives the id for each
-   * index on its path. Returns the raw change that makes the fields drop what they have cached there.
+   * index on its path. Returns the raw change that makes the fields update what they have cached there.
    */
   #endInJson({ field, names: keysAndIndexes, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {
     const steps: RawStep[] = [...field.steps];
@@ -131,7 +131,7 @@ export class Overwrites {
     const mirror = this.#mirrors.get(field);
     const before = mirror?.overwrite(names, after);
     if (mirror && before !== after) changes.push({ mirror, path: field.path, names, before, after });
-    return { handle: field.handle, steps, before: SOME_VALUE, after: SOME_VALUE };
+    return { handle: field.handle, steps, before: SOME_VALUE, after: SOME_VALUE, scalar: after };
   }
 }
 
@@ -146,13 +146,7 @@ function changesOfRegisters(registers: readonly Address[], values: Reader): Chan
 
 /** Groups items by a key. The groups are in the order of their first items. */
 function groupBy<T>(all: readonly T[], keyOf: (each: T) => unknown): T[][] {
-  const groups = new Map<unknown, T[]>();
-  for (const each of all) {
-    const group = groups.get(keyOf(each));
-    if (group) group.push(each);
-    else groups.set(keyOf(each), [each]);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(all, keyOf).values()];
 }
 
 /** Orders the changes as a mirror does: field by field, and in each container those further down before its own. */

@@ -1,8 +1,9 @@
 import { Base } from "./base.js";
+import { lookUp } from "./column.js";
 import { Sorted } from "./sorted.js";
 import { type Key, keysOf } from "./tree.js";
 import type { Reader } from "../base/bytes.js";
-import { readValue, type Value } from "../base/values.js";
+import { isShortText, readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
 /** Elements whose order among each other is known here. */
@@ -25,8 +26,21 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** Whether the set has this element. */
   has(element: T): boolean {
+    // A `Map` compares only such elements as the wasm does.
+    const isKey = isShortText(element) || Number.isSafeInteger(element);
+    return (isKey ? lookUp(this, element as Key) : this.readKey(element)) !== undefined;
+  }
+
+  /** @internal Asks the wasm, and returns the element if the set has it. */
+  readKey(element: Value): Value | undefined {
     const bytes = this.encode(element);
-    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
+    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1 ? element : undefined;
+  }
+
+  /** @internal All elements, also those that fail the schema's check. */
+  override readColumn(): [readonly Value[], readonly Value[]] {
+    const all = this.reach((handle) => readItems(answerOf(seam.read(this.core.doc, handle))));
+    return [all, all];
   }
 
   /** The number of elements, including those that fail the schema's check. */
@@ -54,7 +68,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** @internal */
   readAll(): [Key[], Key[]] {
-    const all = this.reach((handle) => readItems(answerOf(seam.read(this.core.doc, handle))));
+    const [all] = this.readColumn();
     const { core, type } = this;
     const items = (type.check ? all.filter((item) => core.fits(this as Base<unknown>, item)) : all) as Key[];
     core.wasRead(items.length);
@@ -69,6 +83,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** @internal */
   override note(element: Value, now?: Value): void {
+    super.note(element);
     if (this.#isSortable?.(element)) this.#sorted.note(element as Key, now as Key | undefined);
     else this.#sorted.forget();
   }
@@ -94,9 +109,7 @@ export class ValueSet<T extends Value> extends GrowSet<T> {
   /** Removes all elements that this replica has seen, in one edit. */
   clear(): void {
     this.core.step(() => {
-      for (const element of this.reach((handle) => readItems(answerOf(seam.read(this.core.doc, handle))))) {
-        this.delete(element as T);
-      }
+      for (const element of this.readColumn()[0]) this.delete(element as T);
     });
   }
 }

@@ -1,4 +1,5 @@
 import { byCodePoint } from "../base/values.js";
+import { define } from "./plain/read.js";
 import { find, type Key, leaves, type Tree } from "./tree.js";
 
 /**
@@ -62,7 +63,7 @@ export class TreeMap<K extends Key, V> implements LargeSnapshot<K, V> {
   }
 
   *entries(): MapIterator<[K, V]> {
-    for (const { keys, items } of leaves(this.#tree)) yield* keys.map((key, at): [K, V] => [key, items[at] as V]);
+    for (const { keys, items } of leaves(this.#tree)) for (let at = 0; at < keys.length; at++) yield [keys[at] as K, items[at] as V];
   }
 
   [Symbol.iterator](): MapIterator<[K, V]> {
@@ -76,12 +77,9 @@ export class TreeMap<K extends Key, V> implements LargeSnapshot<K, V> {
 
 function recordOf<K extends Key, V>(tree: Tree<K, V>): { readonly [key in K]: V } {
   const record = {} as { [key in K]: V };
-  // One by one they take a quarter of the time of other ways. An assignment to `__proto__` would set the prototype.
+  // One by one they take a quarter of the time of other ways.
   for (const { keys, items } of leaves(tree)) {
-    keys.forEach((key, at) => {
-      if (key === "__proto__") Object.defineProperty(record, key, { value: items[at], enumerable: true });
-      else record[key] = items[at] as V;
-    });
+    keys.forEach((key, at) => define(record, key as string, items[at]));
   }
   return Object.freeze(record);
 }

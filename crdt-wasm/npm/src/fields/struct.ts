@@ -25,7 +25,7 @@ export class StructField extends Base<Plain> {
   #mixed: Set<string> | undefined;
 
   /** @internal */
-  constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array, type: AnyType, handle?: number) {
+  constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array | undefined, type: AnyType, handle?: number) {
     super(core, up, name, key, type, handle);
     this.#layout = layoutOf(type);
     this.#face = new (faceOf(type.fields as Schema, up === undefined))(this);

@@ -322,7 +322,7 @@ export class Telling {
     const added: Value[] = [];
     const removed: Value[] = [];
     for (const [key, isNew] of keys) {
-      const isThere = isNew || map.has(key);
+      const isThere = isNew || map.readKey(key) !== undefined;
       if (isThere === known.has(key)) continue;
       (isThere ? added : removed).push(key);
       if (isThere) known.add(key);

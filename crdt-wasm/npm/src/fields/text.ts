@@ -1,6 +1,7 @@
 import { Base } from "./base.js";
 import { isBytes, Writer } from "../base/bytes.js";
 import type { Batch } from "./change.js";
+import { readLeaf } from "./column.js";
 import type { AssignOptions } from "./schema.js";
 import { Listeners } from "../base/listeners.js";
 import { type Splice, spliced } from "./splice.js";
@@ -40,6 +41,11 @@ export class TextField extends Base<string> {
    * repeatedly.
    */
   override toString(): string {
+    return readLeaf(this) ?? "";
+  }
+
+  /** @internal */
+  readKey(): string {
     return this.current();
   }
 

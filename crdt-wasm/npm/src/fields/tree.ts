@@ -49,6 +49,11 @@ export function keysOf<K, V>(tree: Tree<K, V>): K[] {
   return tree.isLeaf ? tree.keys.slice() : ([] as K[]).concat(...(tree.items as Tree<K, V>[]).map(keysOf));
 }
 
+/** The values, in a new array. */
+export function valuesOf<K, V>(tree: Tree<K, V>): V[] {
+  return [...leaves(tree)].flatMap(({ items }) => items);
+}
+
 /** The nodes that replace this one: none, one or two. */
 function rewrite<K extends Key, V>(node: Tree<K, V>, key: K, value: V | undefined): Tree<K, V>[] {
   const [keys, items] = [node.keys.slice(), node.items.slice()];

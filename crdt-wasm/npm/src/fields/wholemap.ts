@@ -33,14 +33,15 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
     return super.get(key);
   }
 
-  override has(key: K): boolean {
+  /** @internal */
+  override readKey(key: K): K | undefined {
     const bytes = this.bytesOf(key);
-    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
+    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1 ? key : undefined;
   }
 
   /** @internal */
   override lacks(key: string | number): boolean {
-    return !this.has(key as K);
+    return this.readKey(key as K) === undefined;
   }
 
   /** @internal */

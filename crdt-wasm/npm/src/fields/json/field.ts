@@ -118,8 +118,8 @@ export class JsonRoot extends Base<JsonObject> {
   }
 
   /** @internal */
-  noteAt(path: readonly RawStep[]): void {
-    this.#mirror?.note(path);
+  noteAt(path: readonly RawStep[], scalar?: Json): void {
+    this.#mirror?.note(path, scalar);
   }
 
   /** @internal */

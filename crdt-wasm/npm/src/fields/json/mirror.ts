@@ -8,7 +8,7 @@ import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import type { Change } from "../change.js";
 import { bytesOfId } from "../ids.js";
-import { idsOfSnapshots } from "../order.js";
+import { idsOfSnapshots, isSame } from "../order.js";
 import type { LazyChanges } from "../parts.js";
 import { rising } from "../plain/compare.js";
 import { define, packedId, type RawStep, readData, readIndex, TUPLE_ID_PREFIX } from "../plain/read.js";
@@ -47,12 +47,6 @@ const under = (told: Told, name: string): Told => told && [told[0], [...told[1],
 function partsOf(value: Json | undefined): Update[] {
   if (!Array.isArray(value)) return Object.entries(value as JsonObject).map(([key, part]) => [key, 0, part]);
   return idsOfSnapshots.get(value)?.map((id, index) => [id, index, value[index]]) ?? [];
-}
-
-function isEqual(one: Json | undefined, other: Json | undefined): boolean {
-  if (!isContainer(tagOf(one)) || tagOf(one) !== tagOf(other)) return one === other;
-  const [ones, others] = [partsOf(one), partsOf(other)];
-  return ones.length === others.length && ones.every(([name, , part], at) => name === others[at]?.[0] && isEqual(part, others[at]?.[2]));
 }
 
 /** One value. A container gets cells for its parts once one of them is written. */
@@ -104,7 +98,7 @@ class Cell {
   replace(value: Json | undefined, told: Told): boolean {
     const [before, after] = [this.tag, tagOf(value)];
     if (before === after) {
-      if (!isContainer(after) || (!this.#parts && isEqual(this.#value, value))) return false;
+      if (!isContainer(after) || (!this.#parts && isSame(this.#value, value))) return false;
       const [updates, gone] = [partsOf(value), new Set(this.parts.keys())];
       for (const [name] of updates) gone.delete(name);
       return this.update([...updates, ...Array.from(gone, (name): Update => [name, -1, undefined])], told);
@@ -185,8 +179,8 @@ export class JsonMirror {
   /** Rows were added to the object or the array at some steps. */
   noteRows(steps: readonly RawStep[], fill: Fill): void {
     const added = this.#added;
-    const isSame = ({ value }: RawStep, at: number) => value === added?.steps[at]?.value;
-    if (added && !fill.isList && steps.length === added.steps.length && steps.every(isSame)) {
+    const isSameStep = ({ value }: RawStep, at: number) => value === added?.steps[at]?.value;
+    if (added && !fill.isList && steps.length === added.steps.length && steps.every(isSameStep)) {
       added.fills.push(fill);
     } else if (!added && (this.#isNew || (this.#written !== true && this.#count === 0))) {
       this.#added = { steps, fills: [fill] };
@@ -199,9 +193,13 @@ export class JsonMirror {
     for (const fill of fills) for (let row = 0; row < fill.count; row++) this.note([...steps, fill.stepTo(row)]);
   }
 
-  /** Something was written at a stored path, or below it. The empty path stands for all. */
-  note(stored: readonly RawStep[]): void {
+  /** Something was written at a stored path, or below it. The empty path stands for all. A known `scalar` there need not be read. */
+  note(stored: readonly RawStep[], scalar?: Json): void {
     const added = this.#added;
+    if (scalar !== undefined && !added && this.#written !== true && this.#count === 0) {
+      return void this.overwrite(stored.map(({ value }) => value as string), scalar);
+    }
+
     this.#added = undefined;
     this.#isNew = false;
     if (added) this.#noteEachRow(added);

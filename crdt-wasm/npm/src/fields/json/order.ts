@@ -5,6 +5,8 @@ export class Order<V> {
   readonly #chunks: string[][] = [[]];
   readonly #homes = new Map<string, string[]>();
   readonly #values = new Map<string[] | undefined, V[]>();
+  /** Snapshots share it until the order changes. */
+  #all: readonly string[] | undefined;
 
   /** Asks only for the items of chunks that have changed since the last call. */
   values(valueOf: (id: string) => V): V[] {
@@ -17,8 +19,8 @@ export class Order<V> {
     this.#values.delete(this.#homes.get(id));
   }
 
-  all(): string[] {
-    return ([] as string[]).concat(...this.#chunks);
+  all(): readonly string[] {
+    return (this.#all ??= ([] as string[]).concat(...this.#chunks));
   }
 
   indexOf(id: string): number {
@@ -37,6 +39,7 @@ export class Order<V> {
     do start -= (chunk = this.#chunks[--nth] as string[]).length;
     while (start > index);
     chunk.splice(index - start, 0, id);
+    this.#all = undefined;
     this.#homes.set(id, chunk);
     this.touch(id);
     if (chunk.length <= CHUNK_MAX) return;
@@ -49,6 +52,7 @@ export class Order<V> {
     const home = this.#homes.get(id) as string[];
     home.splice(home.indexOf(id), 1);
     this.touch(id);
+    this.#all = undefined;
     this.#homes.delete(id);
     if (home.length === 0 && this.#chunks.length > 1) this.#chunks.splice(this.#chunks.indexOf(home), 1);
   }

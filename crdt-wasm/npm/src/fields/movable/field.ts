@@ -6,11 +6,12 @@ import { type Move, movedId } from "../../ffi/moves.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import { ItemData } from "../plain/assign.js";
 import type { Base } from "../base.js";
+import { Question, readingAhead } from "../column.js";
 import { Entries } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
 import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
-import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
+import { Outline, type Row, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
 import type { TreeData } from "./data.js";
 import { Top, TreeAction, TreeQuestion } from "../../ffi/tables.js";
 
@@ -33,6 +34,8 @@ function readParent(from: Reader): string {
  */
 export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   #outline: Outline<S> | undefined;
+  /** The places alone: walking the tree does not read what the nodes hold. */
+  #places: Outline<undefined> | undefined;
 
   /** The number of nodes, with those in the bin and the strays. */
   get size(): number {
@@ -41,16 +44,20 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** Whether a node exists. It may be in the bin. */
   has(id: string): boolean {
-    return this.#placeOf(id) !== undefined;
+    return this.parentOf(id) !== undefined;
   }
 
   /** The field of a node. If that was removed, it is empty, and edits of it throw `OUT_OF_RANGE`. */
   get(id: string): Item<F> {
+    this.checkKey(id);
     return this.faceOf(id) as Item<F>;
   }
 
   /** The ids of the children, in order. */
   children(parent: TreeParent = "root"): readonly string[] {
+    const row = this.#rowAhead(parent);
+    if (row) return row.below.map(({ id }) => id);
+
     const [from, ids] = [this.#read(TreeQuestion.Children, parent), [] as string[]];
     while (!from.done) ids.push(readId(from));
     return ids;
@@ -58,7 +65,24 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** Returns the parent of a node, or `undefined` if the node does not exist. */
   parentOf(id: string): TreeParent | undefined {
-    return this.#placeOf(id)?.parent;
+    return this.#rowAhead(id)?.up?.id ?? this.#placeOf(id)?.parent;
+  }
+
+  /** Returns the place of a node or a top once many have been asked for in a series. */
+  #rowAhead(id: string): Readonly<Row<undefined>> | undefined {
+    const tree = readingAhead(this);
+    if (!tree?.columns.below(Question.Order).isDue(id)) return undefined;
+    tree.#places ??= new Outline({
+      readAll: () => [...tree.#readPlaces(), []],
+      placeOf: (node) => tree.#placeOf(node),
+      look: () => undefined,
+    });
+    return tree.#places.find(id);
+  }
+
+  #readPlaces(): [ids: string[], parents: string[]] {
+    this.core.wasRead(this.size);
+    return this.#descendants(TOPS);
   }
 
   /** The index of a node among its siblings, or −1 if it does not exist. */
@@ -220,28 +244,43 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   /** @internal */
   override note(id: Value): void {
     // Under the same name, a peer with another schema may have a map.
-    if (typeof id === "string" && isId(id)) this.#outline?.note(id);
+    if (typeof id !== "string" || !isId(id)) return;
+    super.note(id);
+    this.#outline?.note(id);
+    this.#places?.note(id);
   }
 
   /** @internal */
   override drop(): void {
     super.drop();
     this.#outline?.forget();
+    this.#places?.forget();
   }
 
   /** @internal */
   override rename(node: Base<unknown>, move: Move): void {
-    node.key = this.bytesOf((node.name = movedId(node.name as string, move)));
+    node.name = movedId(node.name as string, move);
+    node.encodedName = undefined;
   }
 
   /** @internal */
   override lacks(id: string | number): boolean {
-    return !this.has(id as string);
+    return !this.#placeOf(id as string);
+  }
+
+  /** @internal */
+  override checkKey(id: string): void {
+    if (!this.#isId(id)) throw this.refusal("BAD_VALUE", `expected the id of a node, not "${brief(id)}"`);
+  }
+
+  /** @internal */
+  override idsInOrder(): string[] {
+    return this.readIds();
   }
 
   /** @internal */
   override bytesOf(id: string): Uint8Array {
-    if (!this.#isId(id)) throw this.refusal("BAD_VALUE", `expected the id of a node, not "${brief(id)}"`);
+    this.checkKey(id);
     return bytesOfId(id);
   }
 
@@ -249,9 +288,8 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   override make(last: TreeSnapshot<S> | undefined): TreeSnapshot<S> {
     this.#outline ??= new Outline({
       readAll: () => {
-        this.core.wasRead(this.size);
-        const [ids, parents] = this.#descendants(TOPS);
-        return [ids, parents, this.keepOnly(ids)];
+        const [ids, parents] = this.#readPlaces();
+        return [ids, parents, this.keepAll(ids)[1]];
       },
       placeOf: (id) => {
         const place = this.#placeOf(id);

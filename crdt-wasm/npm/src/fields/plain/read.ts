@@ -1,11 +1,12 @@
 // Plain data and paths, as crdt-core gives them.
-import type { Reader } from "../../base/bytes.js";
+import { type Reader, Writer } from "../../base/bytes.js";
 import { byCodePoint, readValue, type Value } from "../../base/values.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { readId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
 import type { AnyType, Schema } from "../schema.js";
+import type { Key } from "../tree.js";
 import { Form, StepType } from "../../ffi/tables.js";
 
 export interface RawStep {
@@ -133,19 +134,59 @@ export function assignable(type: AnyType | undefined, data: unknown): unknown {
 }
 
 /**
- * Whether a snapshot is plain data, and all that its field needs to go on from it. Trees, rich texts and large maps keep more, an object
- * does not tell the number 2 from the text "2", and a value that fails its check needs its place for the notice.
+ * Whether a snapshot is plain data, and all that its field needs to go on from it. Trees, rich texts and large maps keep more, and an
+ * object does not tell the number 2 from the text "2".
  */
-function isFlat({ kind, fields, item, check, large, keys, json }: AnyType): boolean {
-  if (check || large || keys === "number" || kind === "tree" || kind === "richText") return false;
-  return fields ? Object.values(fields).every(isFlat) : Boolean(json) || !item || isFlat(item);
+export function isFlat(type: AnyType): boolean {
+  return !contains(type, ({ kind, large, keys }) => large || keys === "number" || kind === "tree" || kind === "richText");
 }
 
-/** Reads all items of a list or tree with one call, and makes no objects for their places. Nothing if their type needs those. */
-export function readItems(container: Base<unknown>): unknown[] | undefined {
+export const hasCheck = (type: AnyType): boolean => contains(type, ({ check }) => check);
+
+function contains(type: AnyType, fits: (type: AnyType) => unknown): boolean {
+  const { fields = {}, item, json } = type;
+  return Boolean(fits(type)) || (item && !json ? [item] : Object.values(fields)).some((inner) => contains(inner, fits));
+}
+
+/** Whether all values in some flat snapshots of a type pass their checks. */
+function passChecks(type: AnyType, snapshots: readonly unknown[]): boolean {
+  const { kind, fields, item, check } = type;
+  if (!hasCheck(type)) return true;
+  if (fields) return Object.entries(fields).every(([name, field]) => passChecks(field, snapshots.map((struct) => (struct as Record<string, unknown>)[name])));
+
+  const parts = kind === "lwwRegister" ? snapshots : snapshots.flatMap((snapshot) => Object.values(snapshot as object));
+  return item ? passChecks(item, parts) : parts.every((value) => value === undefined || check?.(value as Value));
+}
+
+/** Reads the snapshots of all entries at once. Returns nothing if they need their objects, as a failed check does for its notice. */
+export function readSnapshots(container: Base<unknown>, ids: Key[] | undefined): [Key[], unknown[]] | undefined {
   const type = container.type.item as AnyType;
-  if (!isFlat(type)) return undefined;
-  const [from, items] = [container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle))), [] as unknown[]];
-  while (!from.done) items.push(readData(from, type, true));
-  return items;
+  const all = isFlat(type) ? readEntries(container, ids, type, []) : undefined;
+  return all && passChecks(type, all[1]) ? all : undefined;
+}
+
+/**
+ * Reads one place in all entries of a list, tree or map with one call, and makes no objects for them. `names` lead to it through
+ * structs. A list or a tree has to give its `ids`, while the keys of a map come with the answer.
+ */
+export function readEntries(container: Base<unknown>, ids: Key[] | undefined, type: AnyType, names: readonly Uint8Array[]): [Key[], unknown[]] {
+  const path = new Writer(Infinity);
+  path.byte(names.length);
+  for (const name of names) {
+    path.byte(StepType.Field);
+    path.block(name);
+  }
+
+  const from = container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle, path.done())));
+  const keys: Key[] = [];
+  const values: unknown[] = [];
+  while (!from.done) {
+    const key = ids ? undefined : readValue(from);
+    const value = readData(from, type, true);
+    // No key of a map in JavaScript is a bigint.
+    if (typeof key === "bigint") continue;
+    if (!ids) keys.push(key as Key);
+    values.push(value);
+  }
+  return [ids ?? keys, values];
 }

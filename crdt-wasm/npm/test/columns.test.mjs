@@ -1,0 +1,271 @@
+// A series of reads takes a constant number of calls of the wasm, and gives what each read would give by itself.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { connect, createDoc, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { portPair } from "crdt-wasm/testing";
+import { openVersions } from "crdt-wasm/versions";
+
+import { SEED } from "./chance.mjs";
+import { Dice, isList, spell, typeOf } from "./events/shapes.mjs";
+import { seam } from "../dist/ffi/wasm.js";
+
+const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
+
+/** Counts the calls of the wasm that a function makes, and the bytes of their answers. */
+function counted(work) {
+  const real = { ...seam };
+  const count = { calls: 0, bytes: 0 };
+  for (const name of Object.keys(real)) {
+    seam[name] = (...given) => {
+      const answer = real[name](...given);
+      count.calls++;
+      count.bytes += answer?.length ?? 0;
+      return answer;
+    };
+  }
+  try {
+    work();
+  } finally {
+    Object.assign(seam, real);
+  }
+  return count;
+}
+
+function loaded(type, data) {
+  const options = { schema: { field: type }, documentId: "d" };
+  const first = createDoc(options);
+  first.root.field.assign(data);
+  return createDoc({ ...options, initial: first.encode() });
+}
+
+/** From 1,000 entries on, a document asks for finer reports, which takes other calls. */
+const [FEW, MANY] = [1_000, 3_000];
+const key = (nth) => `key ${nth}`;
+const card = t.struct({ rank: t.lwwRegister(), done: t.ewFlag(), more: t.struct({ votes: t.counter(), title: t.text() }) });
+const cardOf = (rank) => ({ rank, done: rank % 2 === 0, more: { votes: rank, title: key(rank) } });
+const readCard = ({ rank, done, more }) => ({ rank: rank.value, done: done.value, more: { votes: more.votes.value, title: `${more.title}` } });
+
+const cards = (size) => times(size, cardOf);
+const byKey = (size, make = cardOf) => Object.fromEntries(times(size, (nth) => [key(nth), make(nth)]));
+const nodes = (size) => ({ root: times(size / 2, (nth) => ({ data: cardOf(2 * nth), children: [{ data: cardOf(2 * nth + 1) }] })) });
+const below = (tree, parent) => tree.children(parent).flatMap((id) => (assert.equal(tree.parentOf(id), parent), [id, ...below(tree, id)]));
+const byRank = (all) => all.toSorted((one, other) => one.rank - other.rank);
+const cardsIf = (size, has) => cards(size).filter(({ rank }) => has(key(rank)) && !has(key(-1 - rank)));
+
+/** Each way of reading has a type, the data for a size, and a function that returns all cards. */
+const WAYS = {
+  "a list, by iteration": [t.wholeList(card), cards, (list) => [...list].map(readCard)],
+  "a list, by index": [t.list(card), cards, (list, size) => times(size, (nth) => nth < list.length && readCard(list.at(nth)))],
+  "a list, by the snapshots of its items": [t.list(card), cards, (list) => [...list].map((item) => item.snapshot())],
+  "a list with checks, by snapshot": [t.list(t.struct({ ...card.fields, rank: t.lwwRegister({ check: Number.isInteger }) })), cards, (list) => list.snapshot()],
+  "a list in a map": [t.map(t.list(card)), (size) => ({ a: cards(size) }), (map, size) => times(size, (nth) => readCard(map.get("a").at(nth)))],
+  "a tree, from parent to child": [t.tree(card), nodes, (tree) => below(tree, "root").map((id) => readCard(tree.get(id)))],
+  "a set, by element": [t.orSet(), (size) => times(size, key), (set, size) => cardsIf(size, (name) => set.has(name))],
+  "a map of values, by presence": [t.lwwMap(), byKey, (map, size) => cardsIf(size, (name) => map.has(name))],
+  "a map of values, by key": [t.lwwMap(), byKey, (map, size) => times(size, (nth) => map.get(key(nth)))],
+  JSON: [t.json(), byKey, (json, size) => times(size, (nth) => json.snapshot()[key(nth)])],
+};
+for (const kind of ["map", "growMap", "wholeMap"]) {
+  WAYS[`a ${kind}, by snapshot`] = [t[kind](card), byKey, (map) => byRank(Object.values(map.snapshot()))];
+  WAYS[`a ${kind}, by iteration`] = [t[kind](card), byKey, (map) => byRank([...map].map(([, value]) => readCard(value)))];
+  WAYS[`a ${kind}, by key`] = [t[kind](card), byKey, (map, size) => times(size, (nth) => map.has(key(nth)) && readCard(map.get(key(nth))))];
+}
+
+for (const [name, [type, dataOf, read]] of Object.entries(WAYS)) {
+  test(`reading ${name} takes as many calls for ${MANY} entries as for ${FEW}`, () => {
+    const [few, many] = [FEW, MANY].map((size) => {
+      const { field } = loaded(type, dataOf(size)).root;
+      const first = counted(() => assert.deepEqual(read(field, size), cards(size)));
+      const again = counted(() => read(field, size));
+      assert.ok(again.calls < 5, `${again.calls} calls to read it again`);
+      return first.calls;
+    });
+    assert.equal(many, few);
+  });
+}
+
+test("reads after a write cost as much in a large map as in a small one, whether all was read before or not", () => {
+  for (const [reads, readsAllFirst] of [[1, false], [1, true], [200, true]]) {
+    const [few, many] = [FEW, MANY].map((size) => {
+      const { field } = loaded(t.wholeMap(card), byKey(size)).root;
+      if (readsAllFirst) for (const [, value] of field) readCard(value);
+      return counted(() => {
+        for (let round = 0; round < 150; round++) {
+          field.get(key(round)).rank.set(-1);
+          times(reads, (nth) => assert.equal(field.get(key(round + nth)).rank.value, nth === 0 ? -1 : round + nth));
+        }
+      });
+    });
+    assert.deepEqual(many, few);
+  }
+});
+
+test("reading one field of all items does not read the others", () => {
+  const [short, long] = ["x", "x".repeat(200)].map((body) => {
+    const { field } = loaded(t.list(t.struct({ rank: t.lwwRegister(), body: t.text() })), times(FEW, (rank) => ({ rank, body }))).root;
+    return counted(() => [...field].map(({ rank }) => rank.value));
+  });
+  assert.deepEqual(long, short);
+});
+
+test("after a rollback, a snapshot takes as many calls for many items as for few, and keeps the others", () => {
+  const [few, many] = [FEW, MANY].map((size) => {
+    const doc = loaded(t.list(card), cards(size));
+    const { field } = doc.root;
+    const before = field.snapshot();
+    assert.throws(() => doc.edit(() => (field.at(1).rank.set(-1), field.snapshot(), assert.fail("rolled back"))), /rolled back/);
+    const { calls } = counted(field.snapshot);
+    assert.deepEqual(field.snapshot(), before);
+    assert.equal(field.snapshot()[0], before[0]);
+    return calls;
+  });
+  assert.equal(many, few);
+});
+
+test("a series refuses bad keys, applies checks, and gives each reader its own bytes", () => {
+  const data = byKey(FEW, (nth) => (nth === 0 ? { bytes: Uint8Array.of(1) } : nth));
+  const initial = loaded(t.wholeMap(t.lwwRegister()), data).encode();
+  const doc = createDoc({ schema: { field: t.wholeMap(t.lwwRegister({ check: (value) => value !== 7 })) }, documentId: "d", initial });
+  doc.onNotice(() => {});
+  const { field } = doc.root;
+  for (const [name, register] of field) assert.ok(field.has(name) && (register.value === undefined) === (name === key(7)));
+
+  field.get(key(0)).value.bytes[0] = 2;
+  assert.deepEqual(field.get(key(0)).value, { bytes: Uint8Array.of(1) });
+  for (const bad of [1, "\ud800"]) for (const member of ["get", "has"]) assert.throws(() => field[member](bad), { code: "BAD_VALUE" });
+  doc.dispose();
+  assert.throws(() => field.has(key(1)), { code: "DISPOSED" });
+});
+
+test("a snapshot leaves out a value that fails its check, wherever that lies in an entry", () => {
+  const typeWith = (options) => t.map(t.struct({ steps: t.list(t.lwwRegister(options)), tags: t.orSet(options), names: t.lwwMap(options) }));
+  const good = { steps: [1], tags: [1], names: { a: 1 } };
+  for (const [name, bad, shown] of [["steps", [7], [undefined]], ["tags", [7], []], ["names", { a: 7 }, {}]]) {
+    const initial = loaded(typeWith({}), { good, bad: { ...good, [name]: bad } }).encode();
+    const doc = createDoc({ schema: { field: typeWith({ check: (value) => value !== 7 }) }, documentId: "d", initial });
+    doc.onNotice(() => {});
+    assert.deepEqual(doc.snapshot().field, { good, bad: { ...good, [name]: shown } });
+  }
+});
+
+const KEYS = { text: [..."abcd"], number: [0, 1, 2.5, -7] };
+
+/** Reads all that a column can answer at and below a field. It adds the entries that it meets to `met`. */
+function readAll(shape, field, met) {
+  const { kind, item, fields } = shape;
+  const inner = (entry) => (met.set(JSON.stringify(entry.path), [item, entry]), readAll(item, entry, met));
+  const keys = KEYS[shape.options.keys ?? "text"];
+  const node = (id) => [id, field.has(id), field.parentOf(id), inner(field.get(id)), field.children(id).map(node)];
+
+  if (fields) return Object.keys(fields).map((name) => readAll(fields[name], field[name], met));
+  if (kind === "tree") return ["root", "bin", "strays"].map((top) => field.children(top).map(node));
+  if (isList(shape)) return times(field.length, (nth) => [field.at(nth).path, inner(field.at(nth))]);
+  if (item) return keys.map((name) => [field.has(name), inner(field.get(name))]);
+  if (kind === "lwwMap") return keys.map((name) => [field.has(name), field.get(name)]);
+  if (kind.endsWith("Set")) return ["x", "y", "z", 1, 2, [1]].map((element) => field.has(element));
+  return kind === "text" ? field.toString() : field.value;
+}
+
+/** Runs a function as if each read of a document were the first one after an edit, or one of a long series. */
+function reading(doc, isInSeries, read) {
+  const { core } = doc.inside;
+  // 62 is enough for a series, and gives each inner container its turn.
+  Object.defineProperty(core, "readsInSeries", { get: () => (isInSeries ? 62 : 0), set() {}, configurable: true });
+  try {
+    return read();
+  } finally {
+    Object.defineProperty(core, "readsInSeries", { value: 0, writable: true });
+  }
+}
+
+test("in random histories, a series shows what single reads show, at every moment", async ({ mock }) => {
+  const { Column } = await import("../dist/fields/column.js");
+  const { isDue } = Column.prototype;
+  Column.prototype.isDue = () => true;
+  const columnsRead = mock.method(seam, "read_items");
+  const histories = process.env.SHORT ? 30 : 200;
+  try {
+    for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) await runHistory(seed);
+  } finally {
+    Column.prototype.isDue = isDue;
+  }
+  assert.ok(columnsRead.mock.callCount() > histories);
+});
+
+async function runHistory(seed) {
+  const dice = new Dice().reset(seed);
+  const shape = dice.shape(dice.between(1, 3), true);
+  const [here, there] = times(2, () => createDoc({ schema: { field: typeOf(t, shape) }, documentId: "d", voters: ["1".repeat(32)] }));
+  const { field } = here.root;
+  const met = new Map();
+  const failures = [];
+
+  // It holds on to the entries that it has met, so it also reads those that were removed or rolled back.
+  function compare(moment, doc = here) {
+    const entries = doc === here ? [...met.values()].slice(-8) : [];
+    const read = () => [[shape, doc.root.field], ...entries].map((each) => readAll(...each, doc === here ? met : new Map()));
+    try {
+      assert.deepEqual(reading(doc, true, read), reading(doc, false, read));
+    } catch (error) {
+      // What a listener throws does not reach the caller of the edit.
+      failures.push(`seed ${seed}, ${moment}, ${spell(shape)}: ${error.stack}`);
+    }
+  }
+
+  // The data comes from the other replica's snapshot, so that this one has no objects for its entries.
+  const edit = (doc) => doc.root.field.assign(dice.oneIn(4) ? dice.data(shape) : dice.vary(shape, (dice.oneIn(2) ? doc : there).root.field.snapshot()));
+  const tryEdit = (doc) => {
+    try {
+      edit(doc);
+    } catch (error) {
+      // A counter or a set that only grows refuses some data.
+      if (!["OUT_OF_RANGE", "BAD_VALUE", "SCHEMA"].includes(error.code)) throw error;
+    }
+  };
+  const abandoned = (run) => assert.throws(() => run(() => (tryEdit(here), compare("before it is abandoned"), tryEdit(here), assert.fail("abandoned"))), /abandoned/);
+
+  tryEdit(there);
+  here.merge(there.encode());
+  const history = here.undo({ captureMs: 0 });
+  const versions = await openVersions(here, { store: memoryStore() });
+  const { id } = await versions.save("first");
+  if (dice.oneIn(3)) field.subscribe(() => compare("in a subscriber"));
+  if (dice.oneIn(3)) here.onChange(() => compare("in onChange"));
+  if (dice.oneIn(3)) here.onDelta(() => compare("in onDelta"));
+
+  const steps = {
+    edit: () => tryEdit(here),
+    batch: () => here.edit(() => times(3, () => (tryEdit(here), compare("inside an edit")))),
+    rollback: () => abandoned((work) => here.edit(work)),
+    "inner rollback": () => here.edit(() => (tryEdit(here), abandoned((work) => here.edit(work)), compare("after an inner rollback"))),
+    draft: () => abandoned((work) => here.inside.core.draft(work)),
+    merge: () => (times(2, () => tryEdit(there)), here.merge(there.encode())),
+    send: () => there.merge(here.encode()),
+    undo: () => (dice.oneIn(3) ? history.redo() : history.undo()),
+    restore: () => versions.restore(id),
+    async view() {
+      const view = await versions.view(id);
+      compare("in a saved version", view);
+      view.dispose();
+    },
+    async link() {
+      const [left, right] = portPair();
+      const links = [connect(here, left), connect(there, right)];
+      for (let turn = 0; turn < 6; turn++) {
+        if (turn === 3) tryEdit(there);
+        await new Promise(setImmediate);
+        compare("while frames arrive");
+      }
+      for (const link of links) link.close();
+    },
+  };
+  for (let left = 14; left > 0; left--) {
+    const name = dice.of(Object.keys(steps));
+    await steps[name]();
+    if (!dice.oneIn(4)) compare(`after ${name}`);
+  }
+  for (const doc of [here, there]) await doc.dispose();
+  assert.deepEqual(failures.slice(0, 1), []);
+}
