@@ -9,6 +9,7 @@ import { openVersions } from "crdt-wasm/versions";
 
 import { SEED } from "./chance.mjs";
 import { Dice, isList, spell, typeOf } from "./events/shapes.mjs";
+import { sleep } from "./wait.mjs";
 import { seam } from "../dist/ffi/wasm.js";
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
@@ -124,6 +125,16 @@ test("after a rollback, a snapshot takes as many calls for many items as for few
   assert.equal(many, few);
 });
 
+test("an item that was rolled back stays empty when a later one gets its id", () => {
+  const doc = loaded(t.list(card), cards(FEW));
+  const { field } = doc.root;
+  let gone;
+  assert.throws(() => doc.edit(() => ((gone = field.push(cardOf(-1))), assert.fail("rolled back"))), /rolled back/);
+  field.push(cardOf(FEW));
+  assert.deepEqual([...field].map(readCard), cards(FEW + 1));
+  assert.equal(gone.rank.value, undefined);
+});
+
 test("a series refuses bad keys, applies checks, and gives each reader its own bytes", () => {
   const data = byKey(FEW, (nth) => (nth === 0 ? { bytes: Uint8Array.of(1) } : nth));
   const initial = loaded(t.wholeMap(t.lwwRegister()), data).encode();
@@ -185,7 +196,7 @@ test("in random histories, a series shows what single reads show, at every momen
   const { isDue } = Column.prototype;
   Column.prototype.isDue = () => true;
   const columnsRead = mock.method(seam, "read_items");
-  const histories = process.env.SHORT ? 30 : 200;
+  const histories = process.env.SHORT ? 60 : 200;
   try {
     for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) await runHistory(seed);
   } finally {
@@ -196,7 +207,7 @@ test("in random histories, a series shows what single reads show, at every momen
 
 async function runHistory(seed) {
   const dice = new Dice().reset(seed);
-  const shape = dice.shape(dice.between(1, 3), true);
+  const shape = dice.shape(dice.between(1, 3), true, ["list", "tree", "map", "wholeMap", undefined][seed % 5]);
   const [here, there] = times(2, () => createDoc({ schema: { field: typeOf(t, shape) }, documentId: "d", voters: ["1".repeat(32)] }));
   const { field } = here.root;
   const met = new Map();
@@ -252,11 +263,21 @@ async function runHistory(seed) {
     },
     async link() {
       const [left, right] = portPair();
-      const links = [connect(here, left), connect(there, right)];
-      for (let turn = 0; turn < 6; turn++) {
-        if (turn === 3) tryEdit(there);
-        await new Promise(setImmediate);
-        compare("while frames arrive");
+      const port = {
+        ...left,
+        open: (receive) => left.open((frame) => (receive(frame), here.inside.machine.usable && compare("right after a frame"))),
+        // A merge in the middle of a poll is reported only after that.
+        send(frame) {
+          left.send(frame);
+          if (!dice.oneIn(3)) return;
+          steps.merge();
+          compare("in a port, after a merge");
+        },
+      };
+      const links = [connect(here, port), connect(there, right)];
+      for (let turn = 0; turn < 4; turn++) {
+        if (turn === 2) tryEdit(there);
+        await sleep(1);
       }
       for (const link of links) link.close();
     },

@@ -32,9 +32,8 @@ const UNREAD = Symbol();
 export class Column {
   #keys: readonly unknown[] = [];
   #values: readonly unknown[] = [];
-  /** Made when the searches have passed as many keys as there are. */
+  /** Made for the first key that is asked for out of order. */
   #indexes: Map<unknown, number> | undefined;
-  #searched = 0;
   #nextIndex = 0;
   /** The keys that have changed since it was read. Not there before that, and when nobody knows what has changed. */
   #changed: Map<unknown, unknown> | undefined;
@@ -65,7 +64,6 @@ export class Column {
   #clear(): void {
     this.#keys = this.#values = [];
     this.#changed = this.#indexes = undefined;
-    this.#searched = 0;
   }
 
   /** Counts a read, and returns whether there were enough to pay for reading all. A repeated key does not count. */
@@ -77,7 +75,7 @@ export class Column {
 
   get<V>(key: Key, source: ColumnSource<V> & Base<unknown>): V | undefined {
     if (this.#changed) this.#asked++;
-    else if (this.isDue(key)) this.#read(source);
+    else if (this.isDue(key)) this.#read(source, key);
 
     const changed = this.#changed;
     if (!changed) return source.readKey(key);
@@ -87,9 +85,11 @@ export class Column {
     return changed.get(key) as V | undefined;
   }
 
-  #read(source: ColumnSource<unknown> & Base<unknown>): void {
+  #read(source: ColumnSource<unknown> & Base<unknown>, key: Key): void {
     [this.#keys, this.#values] = source.readColumn();
     this.#changed = new Map();
+    // An iteration has got about this far.
+    this.#nextIndex = this.#keys.slice(0, 2 * ASKED_MIN).indexOf(key);
     this.#asked = -this.#keys.length / ENTRIES_PER_READ;
     source.core.wasRead(this.#keys.length);
   }
@@ -99,16 +99,14 @@ export class Column {
     const keys = this.#keys;
     if (this.#indexes) return this.#indexes.get(key) ?? keys.length;
     if (keys[this.#nextIndex] === key) return this.#nextIndex++;
-
-    const found = keys.indexOf(key);
-    const index = found < 0 ? keys.length : found;
-    this.#nextIndex = index + 1;
-    this.#searched += index;
-    if (this.#searched > keys.length) {
-      const indexes = (this.#indexes = new Map());
-      for (let at = 0; at < keys.length; at++) indexes.set(keys[at], at);
+    if (keys[0] === key) {
+      this.#nextIndex = 1;
+      return 0;
     }
-    return index;
+
+    const indexes = (this.#indexes = new Map());
+    for (let index = 0; index < keys.length; index++) indexes.set(keys[index], index);
+    return this.#indexOf(key);
   }
 }
 
