@@ -34,7 +34,7 @@ use crate::replica::{Doc, EditMode};
 use crate::seam::{bytes, with_overwrites};
 
 /// The outlines by their numbers in a description.
-const OUTLINES: [Outline; 3] = [Outline::Nothing, Outline::Items, Outline::ItemsAndValues];
+const OUTLINES: [Outline; 4] = [Outline::Nothing, Outline::Items, Outline::ItemsAndValues, Outline::All];
 
 /// Up to so many outlined rows, a report is smaller than a description.
 const FEW_ROWS: usize = 4;

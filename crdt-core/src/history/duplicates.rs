@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use crate::ReplicaId;
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
+use crate::collections::hash;
 use crate::collections::sort::Sort as _;
 use crate::data::change::Path;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
@@ -28,6 +29,10 @@ pub(super) struct Duplicate {
 /// Entries of the history's `own` writer ids are skipped. A later undo may remove one of them, and must not remove the
 /// equal ones with it.
 pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<Duplicate> {
+    if dots.rows().all(|(writer, _)| own.contains(&writer)) {
+        return Vec::new();
+    }
+
     // The query `Identity` strips from an entry what differs between its copies, and returns a key that those share. It
     // returns none if entries at that place never share a copy. The rest of the run lies at the same place, so it is
     // skipped too.
@@ -40,12 +45,14 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
             // `observe` fills in the path. An entry names its own path, so an empty store can tell it.
             let mut path = Path::new();
             empty.observe(&entry, &mut path);
-            candidates.push(Candidate { key, path, dot, entry });
+            candidates.push(Candidate { hash: hash::of(held.live.seed(), &path[..]), key, path, dot, entry });
         }
     }
 
     // Sort in descending order, so that the first equal entry of a group is the last one written.
-    candidates.order_by(|one, other| (&other.key, &other.path, other.dot).cmp(&(&one.key, &one.path, one.dot)));
+    candidates.order_by(|one, other| {
+        (other.hash, &other.key, &other.path, other.dot).cmp(&(one.hash, &one.key, &one.path, one.dot))
+    });
     let mut duplicates = Vec::new();
     for group in candidates.chunk_by(|a, b| a.key == b.key && a.path == b.path && a.dot.replica() == b.dot.replica()) {
         for (nth, candidate) in group.iter().enumerate() {
@@ -58,6 +65,8 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
 
 /// An entry that may share a copy with others that have its key, path and writer.
 struct Candidate<E> {
+    /// That of its path. Sorting by it first saves comparing long paths that begin alike.
+    hash: u64,
     key: [i64; 3],
     path: Path,
     dot: Dot,

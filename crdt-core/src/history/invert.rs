@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use super::copies::Copies;
 use super::duplicates::{Duplicate, duplicates};
 use super::origin::copies_of;
-use super::record::{Guard, Nesting, Recorder, UndoEntry, UndoMethod, first_of, undo_method, whole};
+use super::record::{Guard, Nesting, Recorder, UndoEntry, UndoMethod, first_of, kinds_of, undo_method, whole};
 use crate::EditError;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
@@ -29,7 +29,7 @@ use crate::data::shape::{Shape, Type};
 use crate::migration::Migration;
 use crate::state::edit::{Ledger as _, Scope as _};
 use crate::state::indexed::{Indexed, first_entry, runs_among, set_of};
-use crate::state::query::{Covered, Label, PackedItem, Removal, Restore, Tag, Total};
+use crate::state::query::{Covered, Label, PackedItem, Removal, Restore, Reveal, Tag, Total};
 use crate::state::store::DotStore;
 use crate::visibility::Located;
 
@@ -83,8 +83,14 @@ impl<S: DotStore> Recorder<'_, S> {
         let writes = self.trace_writes(undo_entry, written, &added);
         for guard in &undo_entry.guards {
             let left = copies.followed(&earlier.followed(&guard.rivals));
-            if !self.may_put_back(guard, &left, &writes, removed) {
-                outdated.insert_dots(guard.dots);
+
+            // While their item is gone, its entries have one context. Otherwise each place has its own.
+            let are_alike = guard.gone.is_none() || self.context(first_entry(removed, guard.dots)).gone == guard.gone;
+            let runs = if are_alike { &[guard.dots][..] } else { &runs_among(removed, &set_of(guard.dots)) };
+            for &dots in runs {
+                if !self.may_put_back(guard, dots, &left, &writes, removed) {
+                    outdated.insert_dots(dots);
+                }
             }
         }
 
@@ -96,15 +102,17 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut added = copies.followed(&added);
         added.union_with(&writes.restored);
         self.remove_writes(&added);
-        self.drop_covered_copies(removed);
+        if self.has_rich_text {
+            self.drop_covered_copies(removed);
+        }
         self.end_record();
     }
 
-    /// Returns whether the removed entries of a guard may come back, given what is at their place now. `left` are the
+    /// Returns whether some `dots` of a guard may come back, given what is at their place now. `left` are the
     /// rivals that the edit left there, or the copies that this history has made of them.
-    fn may_put_back(&self, guard: &Guard, left: &DotSet, writes: &Writes, removed: &Indexed<S>) -> bool {
+    fn may_put_back(&self, guard: &Guard, dots: DotRun, left: &DotSet, writes: &Writes, removed: &Indexed<S>) -> bool {
         let Writes { gone, restored, to_remove } = writes;
-        let now = self.context(first_entry(removed, guard.dots));
+        let now = self.context(first_entry(removed, dots));
 
         // The place also counts as unchanged if somebody has removed the edit's write, and brought it back as a copy.
         let is_restored =
@@ -127,7 +135,7 @@ impl<S: DotStore> Recorder<'_, S> {
         now.is_restored
             && !now.is_hidden
             && now.rivals.as_ref().is_some_and(has_replacement)
-            && self.lacks_value(guard.dots, removed, to_remove)
+            && self.lacks_value(dots, removed, to_remove)
     }
 
     /// Returns whether the removed entry of `dots` is a value of which no copy will be live, once the undo has removed
@@ -136,9 +144,7 @@ impl<S: DotStore> Recorder<'_, S> {
         let entry = first_entry(removed, dots);
         // `kinds_of` lists the stores on the entry's path. If the innermost one is a list or a tree, the entry places
         // an item, and is no data in it.
-        let mut kinds = Vec::new();
-        S::kinds_of(&entry, &mut kinds);
-        let is_move = matches!(kinds.pop(), Some(Kind::List | Kind::Tree));
+        let is_move = matches!(kinds_of::<S>(&entry).pop(), Some(Kind::List | Kind::Tree));
         !is_move && copies_of(whole(self.root), removed, dots, &entry, to_remove).is_subset(to_remove)
     }
 
@@ -160,7 +166,7 @@ impl<S: DotStore> Recorder<'_, S> {
     /// from its rows.
     fn trace_writes(&self, undo_entry: &UndoEntry<S>, written: &Indexed<S>, added: &DotSet) -> Writes {
         let held = whole(self.root);
-        let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
+        let gone = added.difference(&held.live_within(added));
 
         let mut to_remove = added.clone();
         if !gone.is_empty() {
@@ -186,7 +192,13 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut going = added.clone();
         let mut items = Vec::new();
         let mut numbers = Vec::new();
+        let mut in_items = DotSet::new();
         for dots in runs_among(whole(self.root), added) {
+            // The content of an item goes or stays with that item.
+            if in_items.contains(dots.first()) {
+                continue;
+            }
+
             // Ask the store what goes with these dots: the `dependents`, which are all entries of a whole item that
             // they keep there, and their later `copies`. `staying` are the dots that edits of others rest on.
             let mut entry = first_entry(whole(self.root), dots);
@@ -195,6 +207,7 @@ impl<S: DotStore> Recorder<'_, S> {
 
             // Spare what this undo has just put back. It was hidden there before a restore brought the item back.
             if !removal.dependents.is_empty() {
+                in_items.union_with(&removal.dependents);
                 items.push((dots.first(), removal.dependents.difference(self.added())));
             }
             with_copies.union_with(&removal.copies.difference(self.added()));
@@ -215,7 +228,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 to_retire.union_with(&entries);
             }
         }
-        self.retire_set(&to_retire);
+        self.retire_set(&to_retire, true);
 
         // A packed number shows again by itself. It gets a copy all the same, as any other value that comes back does.
         // Otherwise a concurrent removal of its array would leave nothing to report.
@@ -240,9 +253,16 @@ impl<S: DotStore> Recorder<'_, S> {
         copies: &mut Copies,
     ) -> Result<(), EditError> {
         let duplicates = duplicates(removed, dots, self.writers);
+        let mut outlined = DotSet::new();
         // Ascending, so that of concurrent writes the same one wins as before.
         for run in runs_among(removed, &dots.difference(&duplicates.iter().map(|it| it.dot).collect())) {
-            self.put_run_back(run, removed, copies)?;
+            self.put_run_back(run, outlined.contains(run.first()), removed, copies)?;
+
+            // If the report has an item as one change, it need not look at the content that follows.
+            if self.outliner().is_some_and(|report| report.has_outlined()) {
+                let reveal = Reveal::of(usize::MAX).ask(&mut first_entry(removed, run), Some(&removed.store), None);
+                outlined.union_with(&reveal.content);
+            }
         }
 
         for Duplicate { dot, kept } in duplicates {
@@ -252,8 +272,14 @@ impl<S: DotStore> Recorder<'_, S> {
     }
 
     /// Writes copies of a run of removed entries, and notes them in `copies`. Each round copies as many dots as one
-    /// entry can span, such as a passage of text.
-    fn put_run_back(&mut self, run: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
+    /// entry can span, such as a passage of text. `is_outlined` says that the report leaves them out.
+    fn put_run_back(
+        &mut self,
+        run: DotRun,
+        is_outlined: bool,
+        removed: &Indexed<S>,
+        copies: &mut Copies,
+    ) -> Result<(), EditError> {
         let mut done = 0;
         while done < run.len() {
             let first = Dot::known(run.first().replica(), run.first().counter() + done);
@@ -261,7 +287,9 @@ impl<S: DotStore> Recorder<'_, S> {
             let mut entry = first_entry(removed, dots);
             let next = self.next_dot(dots.len()).ok_or(EditError::Exhausted)?;
 
-            if undo_method::<S>(&entry) == UndoMethod::ByAmount {
+            let kind = kinds_of::<S>(&entry).pop();
+            self.has_rich_text |= kind == Some(Kind::RichText);
+            if kind == Some(Kind::PnCounter) && undo_method::<S>(&entry) == UndoMethod::ByAmount {
                 // A `PnCounter` has one running total for each writer, and the history holds the amount that undoes an
                 // edit. The query `Total` turns the entry into this writer's total with that amount added, and names
                 // the old totals to remove.
@@ -270,7 +298,7 @@ impl<S: DotStore> Recorder<'_, S> {
                     .replaced
                     .ok_or(EditError::Overflow)?;
                 self.put_copy(entry);
-                self.retire_set(&replaced);
+                self.retire_set(&replaced, false);
                 done += 1;
             } else {
                 // The stores on the path turn the entry into its copy. By `since`, the first dot that the open undo
@@ -302,7 +330,11 @@ impl<S: DotStore> Recorder<'_, S> {
                 }
 
                 let len = S::span(&entry);
-                copies.note(DotRun::known(first, len), self.next_dot(len).ok_or(EditError::Exhausted)?);
+                let copy = self.next_dot(len).ok_or(EditError::Exhausted)?;
+                copies.note(DotRun::known(first, len), copy);
+                if is_outlined && let Some(report) = self.outliner() {
+                    report.leave_out(copy);
+                }
                 self.put_copy(entry);
                 done += len;
             }

@@ -7,7 +7,7 @@
 use alloc::vec::Vec;
 
 use super::copies::Copies;
-use super::record::{Recorder, first_of, whole};
+use super::record::{Recorder, first_of, kinds_of, whole};
 use super::{History, REDO, UNDO};
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
@@ -91,12 +91,6 @@ impl<S: DotStore> Recorder<'_, S> {
             && !kinds.iter().any(|kind| matches!(kind, Kind::OrMap | Kind::GMap))
             && matches!(held.store.observe(&entry, &mut Path::new()), Observed::Absent | Observed::Flag(false))
     }
-}
-
-fn kinds_of<S: DotStore>(entry: &S::Entry) -> Vec<Kind> {
-    let mut kinds = Vec::new();
-    S::kinds_of(entry, &mut kinds);
-    kinds
 }
 
 impl<S: DotStore> History<S> {

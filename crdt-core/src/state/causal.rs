@@ -297,11 +297,7 @@ impl<S: DotStore> Causal<S> {
     /// given runs cover.
     #[must_use]
     pub fn live_within(&self, dots: &DotSet) -> DotSet {
-        let mut found = DotSet::new();
-        self.held.live.among(dots, |dots, _| {
-            found.insert_dots(dots);
-        });
-        found
+        self.held.live_within(dots)
     }
 
     /// Returns the live dots that are not among the given ones. Costs time in the dots found, plus one step per 256

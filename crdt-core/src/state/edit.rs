@@ -26,10 +26,11 @@ pub(crate) mod unfit;
 use alloc::boxed::Box;
 
 use self::fill::Built;
-pub(crate) use self::scope::{Ledger, Observer, Scope};
+pub(crate) use self::scope::{Ledger, Observer, Outliner, Scope};
 pub(crate) use self::transaction::Transaction;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
+use crate::codec::Kind;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::state::indexed::Indexed;
@@ -150,7 +151,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
         let dots = self.view().map_or_default(dots_of);
         let kept = match S::KIND {
             #[cfg(not(crdt_small))]
-            crate::codec::Kind::GSet => self.scope_mut().ledger().voters(),
+            Kind::GSet => self.scope_mut().ledger().voters(),
             _ => self.view().map_or_default(dots_of_voters),
         };
         if kept.is_empty() {
@@ -189,8 +190,10 @@ impl<'a, S: DotStore> Edit<'a, S> {
 
     /// Removes the entries of these dots. Returns how many dots there are.
     pub(crate) fn retire_runs(&mut self, dots: &[DotRun]) -> usize {
-        for dots in dots {
-            self.retire_run(*dots);
+        match dots {
+            [] => {}
+            [run] => self.retire_run(*run),
+            _ => self.scope_mut().ledger().retire_runs(dots, matches!(S::KIND, Kind::List | Kind::Tree)),
         }
         dots.iter().map(|dots| dots.len() as usize).sum()
     }
@@ -290,7 +293,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
     fn put(&mut self, entry: F::Entry) {
         let entry = (self.lift)(&self.key, entry);
         #[cfg(not(crdt_small))]
-        if const { matches!(S::KIND, crate::codec::Kind::Record) } && stored_keys::put::<S, K>(self.up, &entry) {
+        if const { matches!(S::KIND, Kind::Record) } && stored_keys::put::<S, K>(self.up, &entry) {
             return;
         }
         self.up.put(entry);

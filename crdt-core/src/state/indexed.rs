@@ -89,6 +89,13 @@ impl<S: DotStore> Indexed<S> {
         self.live.get(dot).is_some()
     }
 
+    /// Returns the dots among these that have an entry.
+    pub(crate) fn live_within(&self, dots: &DotSet) -> DotSet {
+        let mut found = DotSet::new();
+        self.live.among(dots, |dots, _| _ = found.insert_dots(dots));
+        found
+    }
+
     /// Copies out the entry of a dot.
     pub(crate) fn entry(&self, dot: Dot) -> Option<S::Entry> {
         Some(self.store.entry(dot, self.live.get(dot)?.as_ref()))
@@ -138,10 +145,10 @@ impl<S: DotStore> PartialEq for Indexed<S> {
 /// erasure then work run by run, and not dot by dot.
 pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<DotRun> {
     let mut runs = Vec::<DotRun>::new();
-    for (replica, first, last) in dots.runs() {
+    for run in runs_of(dots) {
         // The index may visit one run in several parts, so join those that follow each other at one place.
         let mut last_place = None;
-        held.live.among(&set_of(DotRun::known(Dot::known(replica, first), last - first + 1)), |dots, place| {
+        held.live.among(&set_of(run), |dots, place| {
             let is_same_place = last_place.replace(place.clone()).as_ref() == Some(place);
             match runs.last_mut().filter(|run| is_same_place && run.last().counter() + 1 == dots.first().counter()) {
                 Some(run) => *run = DotRun::known(run.first(), run.len() + dots.len()),
@@ -150,6 +157,11 @@ pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<D
         });
     }
     runs
+}
+
+/// Returns the longest runs of a set, ascending. Their entries may lie at many places.
+pub(crate) fn runs_of(dots: &DotSet) -> Vec<DotRun> {
+    dots.runs().map(|(replica, first, last)| DotRun::known(Dot::known(replica, first), last - first + 1)).collect()
 }
 
 pub(crate) fn set_of(dots: DotRun) -> DotSet {

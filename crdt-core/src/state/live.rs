@@ -543,9 +543,9 @@ impl<P: Place> Pages<P> {
             }
 
             // Only the form with one place for each dot has anything to remove. Lines and stretches stay right for the
-            // remaining bits.
+            // remaining bits, and a page without any is dropped.
             match page.places {
-                Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
+                Places::Each(_) if gone != page.bits => set_bits(gone).for_each(|at| drop(page.remove(at))),
                 _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
             }
 

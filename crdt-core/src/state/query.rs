@@ -53,7 +53,7 @@ queries! {
 }
 
 /// Describes the place of the entry as it is now.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct Context {
     /// The dots at that place, if writes replace each other there.
     pub(crate) rivals: Option<DotSet>,
@@ -63,6 +63,11 @@ pub(crate) struct Context {
     pub(crate) lacks_item: bool,
     /// Whether that hides the entry, as a whole item and a node do.
     pub(crate) is_hidden: bool,
+    /// The outermost whole item or node on the path that is gone. Apart from the tags, all its entries have the
+    /// same context.
+    pub(crate) gone: Option<Dot>,
+    /// The dots of that item in the store of removed entries, if the query was given one.
+    pub(crate) alike: DotSet,
     /// Whether the entry lies in a plain item whose insertion is gone. Even a hidden entry keeps such an item there.
     pub(crate) keeps_item: bool,
     /// Whether a whole item or a node on the path was removed and brought back.
@@ -221,7 +226,22 @@ pub(crate) struct Sharers {
 pub(crate) struct Reveal {
     /// There are none if more entries than this keep its item there.
     pub(crate) going: usize,
-    pub(crate) found: DotSet,
+    /// The data in the item, node or key.
+    pub(crate) content: DotSet,
+    /// The entries that keep or move it, and the births of the nodes that may get another parent.
+    pub(crate) others: DotSet,
+}
+
+impl Reveal {
+    /// Makes the query, with an empty answer.
+    pub(crate) fn of(going: usize) -> Self {
+        Self { going, content: DotSet::new(), others: DotSet::new() }
+    }
+
+    /// Adds entries of the item or node to the answer.
+    pub(crate) fn add(&mut self, dots: DotRun, is_data: bool) {
+        if is_data { &mut self.content } else { &mut self.others }.insert_dots(dots);
+    }
 }
 
 /// For an edge of a tree, lists the greatest overruled edge of each node, with what a reader would see by it.

@@ -11,7 +11,7 @@ const LONG = /^(controls|browser\/examples)\./;
 /** `shipped` runs these on the wasm for pages, too. */
 const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|small|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
+const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|removals|simulator|small|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
 const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
 /** `soak` gives this file a step of its own. */
@@ -32,6 +32,7 @@ const V8_FLAGS = {
   "cost.test.mjs": ["--no-opt"],
   "growth.test.mjs": ["--no-opt", "--no-maglev"],
   "instructions.test.mjs": ["--no-opt", "--no-maglev"],
+  "removals.test.mjs": ["--no-opt", "--no-maglev"],
   "small.test.mjs": ["--no-opt", "--no-maglev"],
   "stack.test.mjs": ["--no-liftoff"],
 };

@@ -10,11 +10,11 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::Causal;
-use super::report::{Reporter, Reporting, StepSize, Touch};
-use crate::clock::dot::DotRun;
+use super::report::{Reporter, Reporting, StepPlan, Touch};
 use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Change, Outline, Path, Step};
+use crate::state::indexed::first_entry;
 use crate::state::store::DotStore;
 use crate::{Delta, Merge};
 
@@ -27,7 +27,7 @@ impl<S: DotStore> Causal<S> {
         self.merge_reporting(Cow::Borrowed(delta), Outline::Nothing).0
     }
 
-    /// Like [`merge_changes`](Self::merge_changes), with only one change for each new thing that is outlined. An empty
+    /// Like [`merge_changes`](Self::merge_changes), with only one change for each thing that is outlined. An empty
     /// state takes over the entries of an owned delta without a copy.
     ///
     /// Also returns the places under keys of maps that were written to, and show nothing before and after. A tombstone
@@ -41,9 +41,12 @@ impl<S: DotStore> Causal<S> {
         // A merge is one step: announce all its entries while the state is still as before.
         let mut reporter = Reporter::for_merge(self, Reporting { outline, is_in_order: false, has_paths: false });
         let retired = self.retired_by(&delta);
-        let size =
-            StepSize { removed: retired.iter().map(|dots| dots.len() as usize).sum(), added: delta.entry_count() };
-        self.for_each_touch(&delta, &retired, &mut |touch, entry| reporter.touch(self, touch, entry, size));
+        let removed: usize = retired.iter().map(|dots| dots.len() as usize).sum();
+        let plan = StepPlan { retired: delta.retired(), removed_max: removed + delta.entry_count() };
+        self.for_each_addition(&delta, &mut |touch, entry| reporter.touch(self, touch, entry, plan));
+        for &dots in &retired {
+            reporter.touch_removed(self, dots, plan);
+        }
         reporter.begin_step(self, delta.retired());
 
         match delta {
@@ -102,16 +105,20 @@ impl<S: DotStore> Causal<S> {
     fn for_each_touched_path(&self, delta: &Delta<S>, mut visit: impl FnMut(&S::Entry, Path)) {
         // Observing an entry in an empty store gives its path, and reads no data.
         let empty = S::default();
-        self.for_each_touch(delta, &self.retired_by(delta), &mut |_, entry| {
+        let mut visit = |_, entry: &S::Entry| {
             let mut path = Path::new();
             empty.observe(entry, &mut path);
             visit(entry, path);
-        });
+        };
+        self.for_each_addition(delta, &mut visit);
+        for &dots in &self.retired_by(delta) {
+            visit(Touch::Removed(dots), &first_entry(&self.held, dots));
+        }
     }
 
-    /// Visits the dots that merging this delta would add or remove, in runs that share a place, each with its first
-    /// entry. `retired` are the live dots that the delta removes.
-    fn for_each_touch(&self, delta: &Delta<S>, retired: &[DotRun], visit: &mut dyn FnMut(Touch, &S::Entry)) {
+    /// Visits the dots that merging this delta would add or replace, in runs that share a place, each with its first
+    /// entry.
+    fn for_each_addition(&self, delta: &Delta<S>, visit: &mut dyn FnMut(Touch, &S::Entry)) {
         // Entries under unseen dots are added. `known` are the dots of the other entries of the delta.
         let [fresh, known] = delta.entries.by_seen(&self.seen);
         for dots in fresh {
@@ -123,10 +130,6 @@ impl<S: DotStore> Causal<S> {
         for (dot, mine, theirs) in self.outranked(delta, &known) {
             visit(Touch::Removed(dot.into()), &mine);
             visit(Touch::Added(dot.into()), &theirs);
-        }
-
-        for &dots in retired {
-            visit(Touch::Removed(dots), &self.held.entry(dots.first()).expect("dots to retire are live"));
         }
     }
 }

@@ -15,8 +15,8 @@
 //! The report says that `a` has gone from index 0, and that the flag is set.
 //!
 //! Removing a whole item of a list, a value of a whole map or a node of a tree hides its content, and bringing it back
-//! shows that again. Those entries are the *dependents* of the step. An [`Outline`] reports a new item as one change,
-//! without its content.
+//! shows that again. Those entries are the *dependents* of the step. An [`Outline`] reports an item as one change,
+//! without its content. The entries of a removed item are then not even read.
 //!
 //! The entry that gives a node of a tree its parent is overruled if it would close a cycle. The *sharers* of a
 //! character are others at the same position of a text, as an undo writes them; a reader sees only one.
@@ -36,8 +36,8 @@ use crate::collections::sort::Sort as _;
 use crate::data::change;
 use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
 use crate::data::compose::{self, ItemAt, ListStep};
-use crate::state::edit::Observer;
-use crate::state::indexed::Indexed;
+use crate::state::edit::{Observer, Outliner};
+use crate::state::indexed::{Indexed, first_entry};
 use crate::state::marks::KeyMark;
 use crate::state::query::{Overruled, Reveal, Sharers};
 use crate::state::store::DotStore;
@@ -64,7 +64,7 @@ pub struct Report {
 /// The options of a [`Report`].
 #[derive(Clone, Copy, Debug)]
 pub struct Reporting {
-    /// The new things that are reported without their content.
+    /// The things that are reported without their content.
     pub outline: Outline,
     /// Whether changes stand in the order of the writes. Then an item that was only edited has no change, whatever its index.
     /// Otherwise they are sorted by path.
@@ -82,11 +82,14 @@ pub(super) enum Touch {
     Dependent(DotRun),
 }
 
-/// Upper bounds on the number of entries that a step removes and adds.
+/// What is known of a whole step before its entries are announced.
 #[derive(Clone, Copy)]
-pub(super) struct StepSize {
-    pub(super) removed: usize,
-    pub(super) added: usize,
+pub(super) struct StepPlan<'a> {
+    /// The dots that it removes.
+    pub(super) retired: &'a DotSet,
+    /// An upper bound on the number of entries that it removes. An added entry counts, as it may replace another one
+    /// under the same dot.
+    pub(super) removed_max: usize,
 }
 
 /// A place that may change, as it was before.
@@ -102,6 +105,10 @@ struct TouchedPlace {
     is_item: bool,
     /// Whether the item itself is inserted, removed or moved, and not only edited inside.
     is_arranged: bool,
+    /// Whether an entry was added at this very place. If that is an item, a node or a key, it may be there afterwards.
+    has_additions: bool,
+    /// Whether it is an item, a node or a key that was there at some time, and whose content is left out.
+    is_outlined: bool,
     /// Whether it is a node that a cycle elsewhere has moved.
     is_displaced: bool,
     /// The splices of the ended steps, one after the other, if the place is a text.
@@ -166,6 +173,12 @@ pub(crate) struct Reporter<S: DotStore> {
     /// A log of how an edit has shifted lists, and of the items that it first saw after a shift. Each step has the
     /// place of its item.
     list_steps: Vec<(usize, ListStep)>,
+    /// The dots that are known to be content of something outlined.
+    left_out: DotSet,
+    /// Whether the last entry that was announced has brought something outlined into view.
+    has_outlined: bool,
+    /// Whether a created key is among those things. Until then, no path is searched for one.
+    has_outlined_keys: bool,
 
     // The other fields describe the open step.
     texts: Vec<TextStep>,
@@ -200,6 +213,9 @@ impl<S: DotStore> Reporter<S> {
             seed: state.hash_seed(),
             entries: Vec::new(),
             list_steps: Vec::new(),
+            left_out: DotSet::new(),
+            has_outlined: false,
+            has_outlined_keys: false,
             texts: Vec::new(),
             items: Vec::new(),
             trees: Vec::new(),
@@ -233,6 +249,8 @@ impl<S: DotStore> Reporter<S> {
             before,
             is_item: false,
             is_arranged: false,
+            has_additions: false,
+            is_outlined: false,
             is_displaced: false,
             splices: Vec::new(),
             text: None,
@@ -241,11 +259,11 @@ impl<S: DotStore> Reporter<S> {
     }
 
     /// Announces an entry that the open step adds or removes. Notes its place, and collects the entries that it may
-    /// show or hide. `entry` is that of the first dot in `touch`. `size` tells the stores how much the step may remove,
+    /// show or hide. `entry` is that of the first dot in `touch`. `plan` tells the stores how much the step may remove,
     /// so that they can skip an item that stays in view anyway.
-    pub(super) fn touch(&mut self, state: &Causal<S>, touch: Touch, entry: &S::Entry, size: StepSize) {
-        // An added entry may replace another one under the same dot, so it counts as a possible removal.
-        let removed_max = size.removed + size.added;
+    pub(super) fn touch(&mut self, state: &Causal<S>, touch: Touch, entry: &S::Entry, plan: StepPlan<'_>) {
+        let removed_max = plan.removed_max;
+        self.has_outlined = false;
         let Some((place, kind)) = self.note_place(state, touch, entry, removed_max) else { return };
         let (is_removal, is_dependent) = match touch {
             Touch::Removed(dots) => (true, self.dependents.contains(dots.first())),
@@ -264,25 +282,49 @@ impl<S: DotStore> Reporter<S> {
             }
         }
 
-        // Only an entry that keeps a node, an item, a key or the value of a whole map in view has dependents. Such a
-        // value has the kind `EwFlag` here. Skip the search if the entry lies in an item whose entries were collected already, or
-        // inserts an item that is new in this edit and so still empty.
+        // The value of a whole map has the kind `EwFlag` here, and a created key `DwFlag`.
+        let is_key = kind == Kind::DwFlag && KeyMark::of_kinds(&self.places[place].kinds).is_some();
+        let outlines_all = self.wanted.outline == Outline::All;
+        if !is_removal && (is_key || matches!(kind, Kind::List | Kind::Tree | Kind::EwFlag)) {
+            self.places[place].has_additions = true;
+            self.has_outlined = outlines_all && self.places[place].before == Observed::Absent;
+            self.has_outlined_keys |= self.has_outlined && is_key;
+        }
+
+        // Only an entry that keeps a node, an item, a key or the value of a whole map in view has dependents. Skip the
+        // search if the entry lies in an item whose entries were collected already, or inserts an item that is new in
+        // this edit and so still empty.
         let is_being_made = self.is_edit && kind == Kind::List && self.is_unseen_item(state, place);
         let may_have_dependents = match kind {
             Kind::Tree => !self.revealed.contains(&place),
             Kind::List | Kind::EwFlag => !is_dependent && (is_removal || !is_being_made),
-            Kind::DwFlag => !is_dependent && KeyMark::of_kinds(&self.places[place].kinds).is_some(),
-            _ => false,
+            _ => is_key && !is_dependent,
         };
         if may_have_dependents {
             // Ask the store for the dependents. It finds none if more than `going` entries keep the item in view, as
             // one of those stays.
-            let query = Reveal { going: if is_removal { removed_max } else { 0 }, found: DotSet::new() };
-            let found = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
-            self.dependents.union_with(&found);
-            if kind == Kind::Tree && found.len() > 1 {
+            let query = Reveal::of(if is_removal { removed_max } else { 0 });
+            let Reveal { content, others, .. } = query.ask(&mut entry.clone(), Some(&state.held.store), None);
+            if kind == Kind::Tree && content.len() + others.len() > 1 {
                 self.revealed.insert(place);
             }
+            self.dependents.union_with(&others);
+
+            // An item that goes with all its content is one change.
+            let item = &mut self.places[place];
+            if outlines_all && !item.has_additions && !content.is_empty() && content.is_subset(plan.retired) {
+                item.is_outlined = true;
+                self.left_out.union_with(&content);
+            } else {
+                self.dependents.union_with(&content);
+            }
+        }
+    }
+
+    /// Announces live dots that share a place, and that the open step removes. Those in something outlined are skipped.
+    pub(super) fn touch_removed(&mut self, state: &Causal<S>, dots: DotRun, plan: StepPlan<'_>) {
+        if !self.left_out.contains(dots.first()) {
+            self.touch(state, Touch::Removed(dots), &first_entry(&state.held, dots), plan);
         }
     }
 
@@ -291,10 +333,14 @@ impl<S: DotStore> Reporter<S> {
         matches!(self.places[place].path.last(), Some(Step::Item { id, .. }) if !state.seen.contains(*id))
     }
 
-    /// Returns whether a place was touched, and showed nothing before. An outline leaves out the content of such a
-    /// place.
-    fn was_absent(&self, place: Option<usize>) -> bool {
-        place.is_some_and(|place| self.places[place].before == Observed::Absent)
+    /// Returns whether the content of an item, a node or a key is left out, because that has come into view. Unless it
+    /// `is_new`, an entry of its own must have brought it back.
+    fn leaves_out(&mut self, place: Option<usize>, is_new: bool) -> bool {
+        let Some(place) = place.map(|place| &mut self.places[place]) else { return false };
+        let is_back = self.wanted.outline == Outline::All && place.has_additions;
+        let leaves_out = place.before == Observed::Absent && (is_new || is_back);
+        place.is_outlined |= leaves_out && !is_new;
+        leaves_out
     }
 
     /// Notes the place of an entry and each list item around it, and reads those that are touched for the first time.
@@ -330,7 +376,7 @@ impl<S: DotStore> Reporter<S> {
         // A merge reads the state only for a new place. One reading serves for the items on the path and for its end.
         let mut reading = None;
 
-        // Go down the path, until it enters something new that the outline reports as a whole. `at` counts the steps of
+        // Go down the path, until it enters something that has come and is outlined. `at` counts the steps of
         // the path, while `store` and `list` are positions in `kinds`. The nth item on the path belongs to the nth list
         // or tree among the kinds.
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
@@ -342,14 +388,15 @@ impl<S: DotStore> Reporter<S> {
                     let list = lists.next().unwrap_or(0);
                     let index = index.take();
 
-                    // An outline leaves out what lies inside a new item or node, but not that item or node itself.
-                    let may_outline = outline != Outline::Nothing && is_outer_store(list) && !state.seen.contains(*id);
+                    // An outline leaves out what lies inside an item or node, but not that item or node itself.
+                    let may_outline = outline != Outline::Nothing && is_outer_store(list);
+                    let is_new = may_outline && !state.seen.contains(*id);
                     let path = &path[..=at];
                     let kinds = &kinds[..=list];
                     if kinds[list] == Kind::Tree {
-                        may_outline && {
+                        (is_new || may_outline && outline == Outline::All) && {
                             let node = self.find_place(path, kinds);
-                            self.was_absent(node)
+                            self.leaves_out(node, is_new)
                         }
                     } else {
                         // The item is a place, too: an entry inside it may bring it back, or be the last that kept it
@@ -381,15 +428,23 @@ impl<S: DotStore> Reporter<S> {
                         }
 
                         innermost_item = Some(item);
-                        may_outline && self.was_absent(Some(item))
+                        may_outline && self.leaves_out(Some(item), is_new)
                     }
                 }
                 // The value of a whole map counts as a flag around its data. If that flag was absent before, the value
                 // is new, and the outline leaves out its content.
-                Step::Key(_) if outline == Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
-                    kinds[store] == Kind::EwFlag && is_outer_store(store) && {
-                        let key = self.find_place(&path[..=at], &kinds[..=store]);
-                        self.was_absent(key)
+                Step::Key(_) if outline >= Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
+                    let path = &path[..=at];
+                    if kinds[store] == Kind::EwFlag && is_outer_store(store) {
+                        let key = self.find_place(path, &kinds[..=store]);
+                        return self.leaves_out(key, true);
+                    }
+
+                    // A created key has the place of its mark, which is no part of its content.
+                    let mark = KeyMark::created(kinds[store]).kinds();
+                    self.has_outlined_keys && kinds[..store].ends_with(&[Kind::OrMap]) && kinds[store..] != mark && {
+                        let key = self.find_place(path, &[&kinds[..store], &mark].concat());
+                        self.leaves_out(key, false)
                     }
                 }),
                 _ => false,
@@ -602,7 +657,8 @@ impl<S: DotStore> Reporter<S> {
         let mut read_entry = usize::MAX;
         let mut reading = Reading { path: Path::new(), observed: Observed::Absent };
         for at in order {
-            let TouchedPlace { path, kinds, entry, before, is_item, is_arranged, splices, .. } = &mut self.places[at];
+            let TouchedPlace { path, kinds, entry, before, is_item, is_arranged, is_outlined, splices, .. } =
+                &mut self.places[at];
             let mut path = mem::take(path);
             let before = mem::replace(before, Observed::Absent);
             let is_item = *is_item;
@@ -629,6 +685,13 @@ impl<S: DotStore> Reporter<S> {
             // and the report is sorted. All other places get one, and those that look as before are dropped below.
             let after = if is_item { observed_at(index_at(&path, path.len() - 1)) } else { reading.observed.clone() };
             let came_or_went = (before == Observed::Absent) != (after == Observed::Absent);
+
+            // If it is there again, nothing else says that its content may differ. If it is still hidden, that content
+            // may have made a key above it come or go.
+            if *is_outlined && !came_or_went {
+                report.unseen.push(path.clone());
+            }
+
             if !is_item || *is_arranged || came_or_went || before != after && !is_in_order {
                 // An edit has splices from several steps, which are combined into one ascending list.
                 let splices = if self.is_edit { compose::compose_all(mem::take(splices)) } else { mem::take(splices) };
@@ -655,20 +718,34 @@ impl<S: DotStore> Reporter<S> {
     }
 }
 
+impl<S: DotStore> Outliner for Reporter<S> {
+    fn has_outlined(&self) -> bool {
+        self.has_outlined
+    }
+
+    fn leave_out(&mut self, dot: Dot) {
+        self.left_out.insert(dot);
+    }
+}
+
 /// Each write of an edit is a step. An observer is called only before a write, so each call first ends the last step.
 impl<S: DotStore> Observer<S> for Reporter<S> {
     fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry) {
+        if self.left_out.contains(dots.first()) {
+            self.has_outlined = false;
+            return;
+        }
+
+        let retired = &DotSet::new();
         self.end_step(state);
-        self.touch(state, Touch::Added(dots), entry, StepSize { removed: 0, added: dots.len() as usize });
-        self.begin_step(state, &DotSet::new());
+        self.touch(state, Touch::Added(dots), entry, StepPlan { retired, removed_max: dots.len() as usize });
+        self.begin_step(state, retired);
     }
 
     fn retiring(&mut self, state: &Causal<S>, dots: &DotSet) {
         self.end_step(state);
-        state.held.live.among(dots, |run, place| {
-            let entry = state.held.store.entry(run.first(), place);
-            self.touch(state, Touch::Removed(run), &entry, StepSize { removed: dots.len() as usize, added: 0 });
-        });
+        let plan = StepPlan { retired: dots, removed_max: dots.len() as usize };
+        state.held.live.among(dots, |run, _| self.touch_removed(state, run, plan));
 
         // Several entries may lie in one item. `end_step` needs each item once, in the order of their indexes.
         self.items.order();
@@ -677,16 +754,17 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
     }
 
     fn merging(&mut self, state: &Causal<S>, dots: DotRun, entries: &Indexed<S>) {
+        let retired = &DotSet::new();
         self.end_step(state);
         entries.live.among(&DotSet::from_iter([dots]), |run, place| {
             let entry = entries.store.entry(run.first(), place);
-            self.touch(state, Touch::Added(run), &entry, StepSize { removed: 0, added: run.len() as usize });
+            self.touch(state, Touch::Added(run), &entry, StepPlan { retired, removed_max: run.len() as usize });
         });
 
         // Several entries may lie in one item, which `end_step` needs once.
         self.items.order();
         self.items.dedup();
-        self.begin_step(state, &DotSet::new());
+        self.begin_step(state, retired);
     }
 }
 

@@ -9,13 +9,13 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{ItemEntry, What};
+use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::Items;
 use crate::Edit;
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::collections::slab::SlotId;
-use crate::state::query::{Near, Query, Removal, Reveal};
+use crate::state::query::{Near, Query, Removal};
 use crate::state::store::{DotStore, Removable};
 use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
@@ -123,18 +123,24 @@ impl<M: Removable> Items<M> {
 
         // `Reveal` asks for a change report, `Near` for the entries that may have been hidden, and `Removal` for an
         // undo. The values under a key of a whole map hide each other, so there the first two affect all items.
-        let (found, is_all_items) = match (query, Rule::of(&item.branch)) {
+        let is_all_items = match (&*query, Rule::of(&item.branch)) {
             (Query::Reveal(reveal), _) if keepers > reveal.going => return,
             // Each writer who has created a tuple here keeps its items. To undo one creation leaves the others.
             (Query::Removal(_), _) if keepers > 1 && tuple_len(item.id()).is_some() => return,
-            (Query::Reveal(Reveal { found, .. }) | Query::Near(Near { found, .. }), Rule::Value) => (found, true),
-            (Query::Reveal(Reveal { found, .. }), Rule::Whole)
-            | (Query::Removal(Removal { dependents: found, .. }), Rule::Whole | Rule::Value)
-            | (Query::Near(Near { is_gone: true, found, .. }), _) => (found, false),
+            (Query::Reveal(_) | Query::Near(_), Rule::Value) => true,
+            (Query::Reveal(_), Rule::Whole)
+            | (Query::Removal(_), Rule::Whole | Rule::Value)
+            | (Query::Near(Near { is_gone: true, .. }), _) => false,
             _ => return,
         };
 
-        let mut add = |dots, _| _ = found.insert_dots(dots);
+        let mut add = |dots, (_, place)| match query {
+            Query::Reveal(reveal) => reveal.add(dots, matches!(place, ItemPlace::Data(_))),
+            Query::Removal(Removal { dependents: found, .. }) | Query::Near(Near { found, .. }) => {
+                found.insert_dots(dots);
+            }
+            _ => {}
+        };
         if is_all_items {
             self.visit(&mut add);
         } else if let Some(slot) = self.find(item) {

@@ -269,7 +269,7 @@ impl<K> At<'_, K> {
                     _ => false,
                 };
                 if may_switch {
-                    add_all(&mut reveal.found);
+                    add_all(&mut reveal.content);
                 }
             }
             (Query::Near(near), _, Some(Event::Created)) if near.is_gone => add_all(&mut near.found),

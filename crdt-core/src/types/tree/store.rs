@@ -15,7 +15,7 @@ use crate::collections::ordered::Ordered;
 use crate::collections::slab::SlotId;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::parent::Parent;
-use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Reveal, Undoing};
+use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Undoing};
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
 
@@ -119,10 +119,14 @@ impl<M: Removable> Forest<M> {
             }
             // The last birth shows or hides the whole node, and may change the parent of its children. A merge removes
             // at most `going` entries, so with more births than that the node stays.
-            Query::Reveal(Reveal { going, found }) if is_birth && !has_birth(*going) => {
-                add_entries(found);
+            Query::Reveal(reveal) if is_birth && !has_birth(reveal.going) => {
+                if let Some(node) = node {
+                    self.visit_node(node, &mut |dots, (_, place)| {
+                        reveal.add(dots, matches!(place, TreePlace::Data(_)))
+                    });
+                }
                 for node in self.shape().dependents(graph, id) {
-                    found.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
+                    reveal.others.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
                 }
             }
             // Decide whether the edge is a move that has lost, unless the query is only about what is around it.
@@ -324,6 +328,10 @@ impl<M: Removable> DotStore for Forest<M> {
             (Query::Context(context), None) => {
                 context.lacks_item = true;
                 context.is_hidden = true;
+                context.gone = Some(*node);
+                if let Some((tree, slot)) = removed.and_then(|tree| Some((tree, tree.graph.nodes.slot(node)?))) {
+                    tree.visit_node(slot, &mut |dots, _| _ = context.alike.insert_dots(dots));
+                }
                 // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
                 context.rivals.insert(DotSet::new()).insert(Dot::known(node.replica(), COUNTER_MAX));
                 return;

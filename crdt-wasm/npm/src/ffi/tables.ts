@@ -147,6 +147,8 @@ export const enum Report {
   Items = 3,
   /** So is the value under a new key of a whole map. */
   ItemsAndValues = 4,
+  /** So is each item, node or key that comes or goes. */
+  Outlines = 5,
 }
 
 /** What a reader sees at a place, before or after a change. */

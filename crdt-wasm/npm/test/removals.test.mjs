@@ -1,0 +1,141 @@
+// An item that is removed or restored is one change, unless somebody listens to what is in it.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
+
+const SIZES = [
+  { rows: 40, columns: 20 },
+  { rows: 80, columns: 40 },
+];
+
+/** The most blocks of JavaScript for a row, however many cells it has. The change of one cell takes about 100. */
+const BLOCKS_MAX = 150;
+/** The most instructions, as a share of those that a listener of every cell causes. */
+const SHARE_MAX = 0.8;
+
+const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
+const row = t.struct({ cells: t.map(t.lwwRegister()), note: t.text() });
+const byKey = (rows) => Object.fromEntries(rows.map((data, nth) => [`row ${nth}`, data]));
+const CONTAINERS = {
+  list: { type: t.list(row), dataOf: (rows) => rows, first: (list) => list.at(0) },
+  map: { type: t.map(row), dataOf: byKey, first: (map) => map.get("row 0") },
+  "whole map": { type: t.wholeMap(row), dataOf: byKey, first: (map) => map.get("row 0") },
+  tree: {
+    type: t.tree(row),
+    dataOf: (rows) => ({ root: rows.map((data) => ({ data, children: [] })) }),
+    first: (tree) => tree.get(tree.children()[0]),
+  },
+};
+
+function costOf(f) {
+  takeInstructions();
+  takeBlocks();
+  f();
+  return { instructions: takeInstructions(), blocks: takeBlocks(true, false) };
+}
+
+for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
+  const open = (initial) => createDoc({ schema: { table: type }, documentId: "d", initial });
+
+  /** Clears a table, and undoes and redoes that, while `listen` has added listeners. Returns the cost of each step. */
+  function costsOf({ rows, columns }, listen) {
+    const cells = Object.fromEntries(times(columns, (column) => [`c${column}`, column]));
+    const here = open();
+    here.root.table.assign(dataOf(times(rows, () => ({ cells }))));
+    const history = here.undo({ captureMs: 0 });
+    const there = open(here.encode());
+    const full = open(here.encode()).snapshot();
+
+    for (const doc of [here, there]) listen(doc.root.table, doc);
+    const costOfMerge = () => {
+      const delta = here.deltaSince(there.version());
+      return costOf(() => there.merge(delta));
+    };
+    const costs = {
+      clear: costOf(() => here.root.table.clear()),
+      "merged clear": costOfMerge(),
+      undo: costOf(() => history.undo()),
+      "merged undo": costOfMerge(),
+      redo: costOf(() => history.redo()),
+    };
+
+    assert.deepEqual(there.snapshot(), full);
+    assert.deepEqual(here.snapshot(), open().snapshot());
+    return costs;
+  }
+
+  for (const size of SIZES) {
+    test(`a ${name} of ${size.rows} rows with ${size.columns} cells is cleared and restored by the row`, (context) => {
+      // A subscriber of a whole row needs no more than one of the table.
+      let heard = 0;
+      const byRow = costsOf(size, (table) => {
+        for (const field of [table, first(table)]) field.subscribe(() => heard++);
+      });
+      assert.equal(heard, 2 * Object.keys(byRow).length);
+
+      const byCell = costsOf(size, (_, doc) => doc.onChange(({ changes }) => changes));
+
+      for (const [step, { instructions, blocks }] of Object.entries(byRow)) {
+        const share = instructions / byCell[step].instructions;
+        const blocksPerRow = Math.round(blocks / size.rows);
+        const line = `${step}: ${share.toFixed(2)} of the instructions, and ${blocksPerRow} blocks a row`;
+        context.diagnostic(line);
+        assert.ok(share <= SHARE_MAX && blocksPerRow <= BLOCKS_MAX, line);
+      }
+    });
+  }
+
+  test(`listeners inside a row of a ${name} hear what goes and comes with it, unless their place is empty`, () => {
+    const doc = open();
+    const { table } = doc.root;
+    table.assign(dataOf([{ cells: { a: 1 }, note: "soon" }]));
+    const history = doc.undo();
+
+    const heard = [];
+    const { cells, note } = first(table);
+    for (const key of ["a", "b"]) cells.get(key).subscribe(() => heard.push([key, cells.get(key).value]));
+    note.onSplice((splices) => heard.push(splices));
+
+    table.clear();
+    assert.deepEqual(new Set(heard.splice(0)), new Set([["a", undefined], [{ delete: 4 }]]));
+    history.undo();
+    assert.deepEqual(new Set(heard), new Set([["a", 1], [{ insert: "soon" }]]));
+  });
+}
+
+for (const kind of ["map", "wholeMap"]) {
+  test(`a key of a ${kind} that one edit removes and adds again loses its old content for all readers`, () => {
+    const options = { schema: { table: t[kind](row) }, documentId: "d" };
+    const doc = createDoc(options);
+    const { table } = doc.root;
+    table.set("k", { cells: { a: 1 }, note: "old" });
+    const other = createDoc({ ...options, initial: doc.encode() });
+
+    const heard = [];
+    for (const { root } of [doc, other]) {
+      root.table.snapshot();
+      root.table.subscribe(() => heard.push(root.table.snapshot()));
+    }
+    doc.edit(() => {
+      table.delete("k");
+      table.set("k");
+    });
+    other.merge(doc.encode());
+
+    const emptied = { k: { cells: {}, note: "" } };
+    assert.deepEqual(JSON.parse(JSON.stringify(heard)), [emptied, emptied]);
+  });
+}
+
+test("an undo brings the items of an array of JSON back with their values", () => {
+  const doc = createDoc({ schema: { data: t.wholeJson() }, documentId: "d" });
+  const { data } = doc.root;
+  data.assign({ list: [null, { name: "Ann" }] });
+  data.setIn(["list", 0], 7);
+
+  const history = doc.undo();
+  data.setIn(["list"], "none");
+  history.undo();
+  assert.deepEqual(data.snapshot(), { list: [7, { name: "Ann" }] });
+});
