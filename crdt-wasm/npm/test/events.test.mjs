@@ -156,3 +156,15 @@ test("the new keys of a map come in one change, whether or not the program holds
     }
   }
 });
+
+test("a new key shows, also if the only item of its list came and went in the same edit", () => {
+  const doc = createDoc({ documentId: "transient", schema: { lists: t.map(t.list(t.lwwRegister())) } });
+  assert.deepEqual(doc.snapshot(), { lists: {} });
+
+  doc.edit(() => {
+    const list = doc.root.lists.get("done");
+    list.push(5);
+    list.remove(0);
+  });
+  assert.deepEqual(doc.snapshot(), { lists: { done: [] } });
+});
