@@ -4,6 +4,7 @@
 //! archive.rs   keeps them
 //! bytes.rs     the bytes of an archive
 //! erase.rs     takes deleted data out of them
+//! preview.rs   the changes between two of them
 //! authors.rs   who wrote under which dots
 //! ```
 //! A restore is written as an undo is, in `history/restore.rs`.
@@ -12,6 +13,7 @@ mod archive;
 mod authors;
 mod bytes;
 mod erase;
+mod preview;
 
 pub use archive::{Archive, ArchiveFull, Retention, Version};
 pub use authors::Authors;
@@ -20,6 +22,7 @@ use alloc::vec::Vec;
 
 use crate::clock::dot_set::DotSet;
 use crate::data::change::Change;
+use crate::state::equivocation::clashes;
 use crate::state::store::DotStore;
 use crate::{Causal, Delta};
 
@@ -29,17 +32,18 @@ impl<S: DotStore> Causal<S> {
     #[must_use]
     pub fn changes_to(&self, other: &Self) -> Vec<Change> {
         // Having seen only what it holds, it takes any entry back.
-        let mut state = Self { held: self.held.clone(), seen: self.live() };
+        let mut state = Self { held: self.held.clone(), seen: self.live(), rewrites: 0 };
         let clashes = self.clashes_with(other);
         let mut changes = state.merge_changes(&Delta::retiring(DotSet::new(), clashes.clone()));
         state.seen.subtract(&clashes);
-        let retired = state.seen.difference(&other.live());
-        changes.extend(state.merge_changes(&Delta { retired, ..other.restrict(&other.live_outside(&state.seen)) }));
+        changes.extend(state.merge_changes(&other.replacing(&state.seen)));
         changes
     }
 
     /// The dots under which both hold different entries. There are some if edits were [reissued](crate::internal::Checkpoint) in between.
-    pub(crate) fn clashes_with(&self, other: &Self) -> DotSet {
-        self.equivocations(&other.restrict(&self.live())).into_iter().collect()
+    #[doc(hidden)]
+    #[must_use]
+    pub fn clashes_with(&self, other: &Self) -> DotSet {
+        clashes(&self.held, &other.held, &self.live())
     }
 }

@@ -97,7 +97,7 @@ impl<S: DotStore> Located<S> {
 
 /// The thing that an edit or a merge has done to some entries.
 #[derive(Clone, Copy, PartialEq)]
-enum Action {
+pub(crate) enum Action {
     Added,
     Removed,
 }
@@ -107,7 +107,13 @@ enum Action {
 /// state.
 ///
 /// `source` holds the entries of `dots`, which `store` lacks if they were removed.
-fn add_affected<S: DotStore>(store: &S, source: &Indexed<S>, dots: &DotSet, action: Action, affected: &mut DotSet) {
+pub(crate) fn add_affected<S: DotStore>(
+    store: &S,
+    source: &Indexed<S>,
+    dots: &DotSet,
+    action: Action,
+    affected: &mut DotSet,
+) {
     for dots in runs_among(source, dots) {
         let query = Near { dots, is_gone: action == Action::Removed, found: DotSet::new() };
         affected.union_with(&query.ask(&mut first_entry(source, dots), Some(store), None).found);

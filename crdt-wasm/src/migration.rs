@@ -9,6 +9,7 @@ use crate::convert::In;
 use crate::rows::dots;
 use crate::seam::{bytes, with};
 use crate::tables::MigrationQuery;
+use crate::versions::{Source, with_archive};
 
 /// Reads the name of a migration, which identifies it.
 fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
@@ -104,20 +105,18 @@ pub fn migration_drafts(doc: u32) -> Vec<u8> {
 
 /// The fields of a shape that a version lacks because of a migration. The names of the known migrations follow the shape.
 #[wasm_bindgen]
-pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8]) -> Vec<u8> {
-    bytes(|out| {
-        with(doc, |doc| {
-            let mut from = In::new(about);
-            let mut known = Vec::new();
-            let shape = from.shape(0)?;
-            while !from.left().is_empty() {
-                known.push(read_migration(&mut from)?);
-            }
-            let lacked = Migration::fields_lacked(&doc.decode(version)?, doc.replica.state(), &shape, &known);
-            for path in &lacked {
+pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8], id: f64) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, out| {
+        let mut from = In::new(about);
+        let mut known = Vec::new();
+        let shape = from.shape(0)?;
+        while !from.left().is_empty() {
+            known.push(read_migration(&mut from)?);
+        }
+        Source::of(doc, id, version)?.lend(archive, &mut |version| {
+            for path in &Migration::fields_lacked(version, doc.replica.state(), &shape, &known) {
                 out.path(path);
             }
-            Ok(())
         })
     })
 }

@@ -1,6 +1,10 @@
 //! The exported functions for versions and authors.
 //!
-//! An archive of versions comes and goes as bytes: its only copy is that in the store.
+//! A document keeps the archive that was loaded last. The store has the real one, so the caller loads that again whenever
+//! the two may differ, as they do after a refusal.
+//!
+//! A version is named by its `id` in the loaded archive. NaN stands for the encoded state that comes with the call, and
+//! infinity for the present state.
 
 use crdt_sync::crdt_core::archive::{Archive, Authors, Retention};
 use crdt_sync::crdt_core::changes::Change;
@@ -21,16 +25,44 @@ const AUTHORS: &str = "$authors";
 
 type RootEdit<'f> = dyn FnMut(&mut Edit<'_, Document>) -> Result<(), EditError> + 'f;
 
-type Work<'w> = dyn FnMut(&Doc, &mut Archive<Document>, &mut Out) -> Result<(), Code> + 'w;
+type Work<'w> = dyn FnMut(&mut Doc, &mut Archive<Document>, &mut Out) -> Result<(), Code> + 'w;
 
-fn with_archive(doc: u32, stored: &[u8], f: &mut Work<'_>) -> Vec<u8> {
+pub(crate) fn with_archive(doc: u32, f: &mut Work<'_>) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let mut archive =
-                if stored.is_empty() { Archive::new() } else { Archive::decode_within(stored, doc.limits(stored))? };
-            f(doc, &mut archive, out)
+            let mut archive = core::mem::take(&mut doc.archive);
+            let done = f(doc, &mut archive, out);
+            doc.archive = archive;
+            done
         })
     })
+}
+
+/// A version that a call has named.
+pub(crate) struct Source {
+    id: u64,
+    /// Its state, unless it is in the archive.
+    decoded: Option<Causal<Document>>,
+}
+
+impl Source {
+    pub(crate) fn of(doc: &Doc, id: f64, state: &[u8]) -> Result<Self, Code> {
+        Ok(Self { id: id as u64, decoded: if id.is_nan() { Some(doc.decode(state)?) } else { None } })
+    }
+
+    /// Calls `f` with the state of the version, which `f` must leave as it was.
+    pub(crate) fn lend(
+        &mut self,
+        archive: &mut Archive<Document>,
+        f: &mut dyn FnMut(&mut Causal<Document>),
+    ) -> Result<(), Code> {
+        if let Some(state) = &mut self.decoded {
+            f(state);
+        } else if !archive.lend(self.id, f) {
+            return Err(Code::OutOfRange);
+        }
+        Ok(())
+    }
 }
 
 /// Decodes the limits of an archive from three f64: the number of versions, their age in milliseconds, and their bytes.
@@ -45,14 +77,38 @@ fn retention(limits: &[u8]) -> Result<Retention, Code> {
     Ok(keep)
 }
 
-/// Saves a state as a version.
+/// Loads a stored archive. No bytes are one without versions.
 #[wasm_bindgen]
-pub fn archive_save(doc: u32, stored: &[u8], state: &[u8], name: &[u8], limits: &[u8], wall: f64) -> Vec<u8> {
-    with_archive(doc, stored, &mut |doc, archive, out| {
+pub fn archive_load(doc: u32, stored: &[u8]) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, _| {
+        // The old one goes first, so that memory need not hold both.
+        *archive = Archive::new();
+        if !stored.is_empty() {
+            *archive = Archive::decode_within(stored, doc.limits(stored))?;
+        }
+        Ok(())
+    })
+}
+
+/// Saves the present state as a version, or else the newest version of the encoded archive `other`.
+#[wasm_bindgen]
+pub fn archive_save(doc: u32, other: &[u8], name: &[u8], limits: &[u8], wall: f64) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, out| {
         let name = if let Value::Text(name) = convert::value(name)? { Some(name) } else { None };
-        let saved = archive.save(&doc.decode(state)?, name.as_deref(), wall as u64, retention(limits)?);
-        saved.map_err(|_| Code::TooLarge)?;
-        out.bytes(&archive.encode());
+        let keep = retention(limits)?;
+        let mut saved = None;
+        if other.is_empty() {
+            saved = archive.save_followed(doc.replica.state(), name.as_deref(), wall as u64, keep).ok();
+        } else {
+            let mut other = Archive::decode_within(other, doc.limits(other))?;
+            archive.unfollow();
+            other.lend(other.versions().last().ok_or(Code::BadBytes)?.id, &mut |state| {
+                saved = archive.save_followed(state, name.as_deref(), wall as u64, keep).ok();
+            });
+            archive.unfollow();
+        }
+
+        out.bytes(&saved.ok_or(Code::TooLarge)?.1);
         doc.write_versions(archive, out);
         Ok(())
     })
@@ -60,8 +116,8 @@ pub fn archive_save(doc: u32, stored: &[u8], state: &[u8], name: &[u8], limits: 
 
 /// Removes a version, and those that are too old.
 #[wasm_bindgen]
-pub fn archive_remove(doc: u32, stored: &[u8], id: f64, limits: &[u8], wall: f64) -> Vec<u8> {
-    with_archive(doc, stored, &mut |_, archive, out| {
+pub fn archive_remove(doc: u32, id: f64, limits: &[u8], wall: f64) -> Vec<u8> {
+    with_archive(doc, &mut |_, archive, out| {
         let was_there = archive.remove(id as u64);
         archive.expire(wall as u64, retention(limits)?);
         out.bytes(&archive.encode());
@@ -72,8 +128,8 @@ pub fn archive_remove(doc: u32, stored: &[u8], id: f64, limits: &[u8], wall: f64
 
 /// Erases from all versions what the document does not hold at a place.
 #[wasm_bindgen]
-pub fn archive_erase(doc: u32, stored: &[u8], handle: u32, force: u32) -> Vec<u8> {
-    with_archive(doc, stored, &mut |doc, archive, out| {
+pub fn archive_erase(doc: u32, handle: u32, force: u32) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, out| {
         if archive.erase_unknown(doc.replica.state()) > 0 && force == 0 {
             return Err(Code::OutOfRange);
         }
@@ -95,8 +151,8 @@ pub fn forget_log(doc: u32) -> f64 {
 
 /// Lists the versions.
 #[wasm_bindgen]
-pub fn archive_list(doc: u32, stored: &[u8]) -> Vec<u8> {
-    with_archive(doc, stored, &mut |doc, archive, out| {
+pub fn archive_list(doc: u32) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, out| {
         doc.write_versions(archive, out);
         Ok(())
     })
@@ -104,39 +160,65 @@ pub fn archive_list(doc: u32, stored: &[u8]) -> Vec<u8> {
 
 /// The state of a version; nothing if there is none.
 #[wasm_bindgen]
-pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
-    with_archive(doc, stored, &mut |_, archive, out| {
-        if let Some(state) = archive.view(id as u64) {
-            out.raw(&state.encode_checked());
-        }
+pub fn archive_view(doc: u32, id: f64) -> Vec<u8> {
+    with_archive(doc, &mut |_, archive, out| {
+        archive.lend(id as u64, &mut |state| out.raw(&state.encode_checked()));
         Ok(())
     })
 }
 
-/// Two states that look like these, where the second one replaces the first when it is merged.
+/// Compares two versions. Answers an excerpt of each, where the second replaces the first when it is merged, and then the
+/// changes, with the handles of the document `scratch`.
 #[wasm_bindgen]
-pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
-    bytes(|out| {
-        with(doc, |doc| {
-            let from = doc.decode(from)?;
-            let mut second = doc.decode(to)?;
-            let mut first = Causal::<Document>::with_seed(doc.seed);
-            first.merge(from.restrict(from.seen()));
-            let mut gone = from.live().difference(&second.live());
+pub fn archive_diff(doc: u32, from: &[u8], to: &[u8], from_id: f64, to_id: f64, scratch: u32) -> Vec<u8> {
+    let mut changes = Vec::new();
+    let answer = with_archive(doc, &mut |doc, archive, out| {
+        let mut from = Source::of(doc, from_id, from)?;
+        let mut live = DotSet::new();
+        from.lend(archive, &mut |from| live = from.live())?;
+
+        let mut delta = Delta::new();
+        if to_id == f64::INFINITY {
+            delta = doc.replica.state().replacing(&live);
+        } else {
+            Source::of(doc, to_id, to)?.lend(archive, &mut |to| delta = to.replacing(&live))?;
+        }
+
+        from.lend(archive, &mut |from| {
+            let (found, mut excerpt) = from.preview(core::mem::take(&mut live), &delta);
+            changes = found;
+            out.bytes(&excerpt.encode());
+
             // A removal takes a dot, or a replica would take it for known. No writer has this id.
-            gone.insert_run(ReplicaId::from_u128(0), 1, 1);
-            second.merge(Delta::retiring(DotSet::new(), gone));
-            out.bytes(&first.encode());
-            out.bytes(&second.encode());
-            Ok(())
+            let mut removal = DotSet::new();
+            removal.insert_run(ReplicaId::from_u128(0), 1, 1);
+            excerpt.merge(&delta);
+            excerpt.merge(Delta::retiring(DotSet::new(), removal));
+            out.bytes(&excerpt.encode());
         })
+    });
+    let [0, excerpts @ ..] = &answer[..] else { return answer };
+
+    with_archive(scratch, &mut |scratch, _, out| {
+        out.raw(excerpts);
+        crate::change::write(&changes, &scratch.handles, out);
+        Ok(())
     })
 }
 
-/// Makes the document look like one of its states, but for its red fields.
+/// Makes the document look like one of its versions, but for its red fields.
 #[wasm_bindgen]
-pub fn restore(doc: u32, state: &[u8]) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| doc.restore(&doc.decode(state)?, out)))
+pub fn restore(doc: u32, state: &[u8], id: f64) -> Vec<u8> {
+    with_archive(doc, &mut |doc, archive, out| {
+        let mut version = Source::of(doc, id, state)?;
+        let clashes = match &version.decoded {
+            Some(state) => state.clashes_with(doc.replica.state()),
+            None => archive.clashes_of_followed(version.id, doc.replica.state()),
+        };
+        let mut restored = Ok(());
+        version.lend(archive, &mut |old| restored = doc.restore(old, &clashes, out))?;
+        restored
+    })
 }
 
 /// Says whose the following edits are. If `from_start` is 1, it says who has made the first edits under the present id.
@@ -254,7 +336,7 @@ impl Doc {
 
     /// Makes one undoable edit after which the document looks like the earlier state `old`. Writes the places that it
     /// had to skip, and then the changes.
-    fn restore(&mut self, old: &Causal<Document>, out: &mut Out) -> Result<(), Code> {
+    fn restore(&mut self, old: &Causal<Document>, clashes: &DotSet, out: &mut Out) -> Result<(), Code> {
         // Refuse a state with edits that are not here. They would arrive later, and be there twice. Or it is no version
         // of this document at all.
         if !old.seen().is_subset(self.replica.state().seen()) {
@@ -264,7 +346,7 @@ impl Doc {
         let mut skipped = Vec::new();
         let changes = self.edit_root(true, &mut |root| {
             // The closure could name places that are to stay as they are. Here there are none.
-            skipped = old.restore_as(root, &shape, &|_| false);
+            skipped = old.restore_with_clashes(root, &shape, &|_| false, clashes);
             Ok(())
         })?;
         crate::change::write(&skipped.into_iter().map(crate::change::at).collect::<Vec<_>>(), &self.handles, out);

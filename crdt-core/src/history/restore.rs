@@ -12,25 +12,31 @@
 //!
 //! It writes as little as it can, so that concurrent edits stay. It leaves alone a place that reads the same on both
 //! sides, and an entry of which the other side has a copy under another dot.
+//!
+//! It looks only at the entries that one side lacks, and at those which they may show or hide.
+
+use core::any::Any;
 
 use alloc::vec::Vec;
 
 use super::copies::Copies;
 use super::origin::equals_of;
+use super::places::SharedPlaces;
 use super::record::{Recorder, UndoMethod, undo_method};
-use crate::clock::dot::DotRun;
+use crate::clock::dot::{COUNTER_MAX, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Path, Step};
 use crate::data::shape::Shape;
 use crate::migration::{LackedFields, Migration};
+use crate::state::equivocation::clashes;
 use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
 use crate::state::store::DotStore;
-use crate::types::view::{self, TOO_LARGE, View};
-use crate::visibility::Located;
-use crate::{Causal, Edit, EditError, Timestamp};
+use crate::types::view;
+use crate::visibility::{Action, Located, add_affected};
+use crate::{Causal, Document, Edit, EditError, Timestamp};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
@@ -42,6 +48,8 @@ impl<S: DotStore> Causal<S> {
     /// restore it, pass the version through [`Migrator::for_restore`](crate::migrations::Migrator::for_restore) first.
     ///
     /// If two replicas restore at once, text, items, nodes and amounts are there once.
+    ///
+    /// It compares each entry that both have once. All other work takes time in what differs.
     ///
     /// # Panics
     /// If `root` is not the cursor that the edit, or its history, passed to its closure.
@@ -63,15 +71,40 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// As [`restore_into`](Self::restore_into).
     pub fn restore_as(&self, root: &mut Edit<'_, S>, shape: &Shape, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let mut places = SharedPlaces::default();
-        view::with(shape, Some(&self.held.store), |version| {
-            view::with(shape, root.view(), |present| places.add(version, present, &mut Path::new()))
-        });
-        places.changed.order();
-        places.equal.order();
+        self.restore_with_clashes(root, shape, stays, &clashes(&self.held, root.held(), &self.live()))
+    }
 
+    /// Like [`restore_as`](Self::restore_as), for a caller who knows the dots under which both sides hold different
+    /// entries. It takes time in what differs, and one step for each 256 dots.
+    ///
+    /// # Panics
+    /// As [`restore_into`](Self::restore_into).
+    #[doc(hidden)]
+    pub fn restore_with_clashes(
+        &self,
+        root: &mut Edit<'_, S>,
+        shape: &Shape,
+        stays: &dyn Fn(&[Step]) -> bool,
+        clashes: &DotSet,
+    ) -> Vec<Path> {
         let mut version = Side::new(&self.held);
         let mut present = Side::new(root.held());
+        let shared = version.unshared.intersection(&present.unshared).difference(clashes);
+        let mut affected = DotSet::new();
+        version.leave_out(&shared, present.held, &mut affected);
+        present.leave_out(&shared, version.held, &mut affected);
+
+        let mut touched = Vec::new();
+        version.select(&affected, shape, &mut touched);
+        present.select(&affected, shape, &mut touched);
+
+        // A typed store is viewed through its bytes, which may spell its keys otherwise.
+        let are_exact = <dyn Any>::is::<Document>(&self.held.store);
+        let mut places = SharedPlaces::default();
+        view::with(shape, Some(&self.held.store), |version| {
+            view::with(shape, root.view(), |present| places.compare([version, present], &mut touched, are_exact))
+        });
+
         let lacked = LackedFields::new(self, present.held, &[]);
         let mut comparison = Comparison { shape, stays, places, lacked, skipped: Vec::new() };
         comparison.compare(&mut version, &mut present);
@@ -94,6 +127,10 @@ impl<S: DotStore> Causal<S> {
 /// The version or the present state, with what the comparison has found out about its entries.
 struct Side<'s, S: DotStore> {
     held: &'s Indexed<S>,
+    /// The dots whose entries the other side lacks.
+    unshared: DotSet,
+    /// The entries that are compared. All others show alike on both sides.
+    selected: DotSet,
     /// The entries that make this side differ from the other one.
     differing: DotSet,
     /// The entries of which the other side has a copy under another dot. They need not be written or removed.
@@ -102,13 +139,43 @@ struct Side<'s, S: DotStore> {
 
 impl<'s, S: DotStore> Side<'s, S> {
     fn new(held: &'s Indexed<S>) -> Self {
-        Self { held, differing: DotSet::new(), copied: DotSet::new() }
+        let none = DotSet::new;
+        Self { held, unshared: held.live.to_dot_set(), selected: none(), differing: none(), copied: none() }
     }
 
-    /// Returns the dots of a run under which both sides hold the same entry.
-    fn shared_with(&self, other: &Self, dots: DotRun) -> DotSet {
-        let is_shared = |dot: &_| other.held.entry(*dot).is_some_and(|entry| Some(entry) == self.held.entry(*dot));
-        dots.iter().filter(is_shared).collect()
+    /// Takes the `shared` dots from the unshared ones. Adds the rest to `affected`, with the entries that they may show
+    /// or hide on either side.
+    fn leave_out(&mut self, shared: &DotSet, other: &Indexed<S>, affected: &mut DotSet) {
+        self.unshared = self.unshared.difference(shared);
+        affected.union_with(&self.unshared);
+        add_affected(&self.held.store, self.held, &self.unshared, Action::Added, affected);
+        add_affected(&other.store, self.held, &self.unshared, Action::Removed, affected);
+    }
+
+    /// Selects the `affected` entries for the comparison, and adds their paths to `touched`. A passage of text is taken
+    /// whole, as the copies of its characters are searched together.
+    fn select(&mut self, affected: &DotSet, shape: &Shape, touched: &mut Vec<Path>) {
+        for run in runs_among(self.held, affected) {
+            if !self.selected.contains(run.first()) {
+                self.selected.insert_dots(whole_run(self.held, run));
+            }
+        }
+        Located::each(self.held, &self.selected, shape, &mut |at| touched.push(at.path));
+    }
+}
+
+/// Extends a run of live dots at one place as far as it goes in both directions.
+fn whole_run<S: DotStore>(held: &Indexed<S>, mut run: DotRun) -> DotRun {
+    loop {
+        // Each round looks as far to both sides as the run is long.
+        let first = run.first().counter();
+        let mut around = DotSet::new();
+        let end = COUNTER_MAX.min(run.last().counter() + run.len());
+        around.insert_run(run.first().replica(), first.saturating_sub(run.len()).max(1), end);
+        match runs_among(held, &around).into_iter().find(|wider| wider.last().counter() >= first) {
+            Some(wider) if wider.len() > run.len() => run = wider,
+            _ => return run,
+        }
     }
 }
 
@@ -125,10 +192,10 @@ struct Comparison<'c> {
 }
 
 impl Comparison<'_> {
-    /// Compares each entry of `side` with the `other` side.
+    /// Compares each selected entry of `side` with the `other` side.
     fn compare<'s, S: DotStore>(&mut self, side: &mut Side<'s, S>, other: &mut Side<'s, S>) {
-        let held = side.held;
-        Located::each(held, &held.live.to_dot_set(), self.shape, &mut |at| self.compare_entry(at, side, other));
+        let selected = core::mem::take(&mut side.selected);
+        Located::each(side.held, &selected, self.shape, &mut |at| self.compare_entry(at, side, other));
     }
 
     /// Notes an entry of `side` as differing, unless the restore should leave it alone, and notes its copies on the
@@ -143,7 +210,7 @@ impl Comparison<'_> {
         }
 
         // A key that both sides show keeps its marks. Without that of its creation, a concurrent edit would hide it.
-        if at.mark.is_some() && has_path(&self.places.changed, &at.path) {
+        if at.mark.is_some() && self.places.is_changed(&at.path) {
             return;
         }
 
@@ -159,7 +226,7 @@ impl Comparison<'_> {
         let goes_with_item = is_gone_here != is_gone_there;
         let mut dots = DotSet::from_iter([at.dots]);
         if !goes_with_item {
-            dots.subtract(&side.shared_with(other, at.dots));
+            dots = dots.intersection(&side.unshared);
         }
         if dots.is_empty() {
             return;
@@ -190,12 +257,12 @@ impl Comparison<'_> {
         }
 
         // Data that the shape does not show comes and goes only with an item that it shows. So it stays if both sides
-        // have the place around it, as they do if `changed` lists that place. `steps` is the length at which its path
+        // have the place around it, as they do if that place has changed. `steps` is the length at which its path
         // leaves the shape.
         if let Some(steps) = at.fit.leaves_at {
             let do_both_show_its_items =
                 here.visibility.hidden.is_none() && there.visibility.hidden.is_none() && !there.visibility.lacks_item;
-            if do_both_show_its_items || has_path(&self.places.changed, &at.path[..steps.saturating_sub(1)]) {
+            if do_both_show_its_items || self.places.is_changed(&at.path[..steps.saturating_sub(1)]) {
                 return;
             }
         }
@@ -213,49 +280,6 @@ impl Comparison<'_> {
             }
         }
     }
-}
-
-/// The paths at which a reader finds something on both sides. Both lists are sorted before they are searched.
-#[derive(Default)]
-struct SharedPlaces {
-    /// The places that read differently.
-    changed: Vec<Path>,
-    /// The outermost places that read the same.
-    equal: Vec<Path>,
-}
-
-impl SharedPlaces {
-    /// Compares what both sides show at `path` and adds that place. If it has changed, it goes on with the places
-    /// directly below it that both sides have.
-    fn add(&mut self, version: View<'_>, present: View<'_>, path: &mut Path) {
-        // Data that is too large to read may differ. And equal items need equal ids, as other restored data may name
-        // them by those. Ids are not compared at the root, or in JSON.
-        let [before, now] = [version, present].map(View::read);
-        let is_equal = before == now
-            && !before.has_key(TOO_LARGE)
-            && (path.is_empty() || version.shape.is_json() || before.has_ids_of(&now));
-        if is_equal {
-            return self.equal.push(path.clone());
-        }
-
-        self.changed.push(path.clone());
-        for step in version.steps() {
-            if let Some((version, present)) = version.below(&step).zip(present.below(&step)) {
-                path.push(step);
-                self.add(version, present, path);
-                path.pop();
-            }
-        }
-    }
-
-    /// Returns whether a path lies at or below a place that reads the same on both sides.
-    fn is_within_equal(&self, path: &[Step]) -> bool {
-        (0..=path.len()).any(|len| has_path(&self.equal, &path[..len]))
-    }
-}
-
-fn has_path(sorted: &[Path], path: &[Step]) -> bool {
-    sorted.binary_search_by(|other| other[..].cmp(path)).is_ok()
 }
 
 impl<S: DotStore> Edit<'_, S> {

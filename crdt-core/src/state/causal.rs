@@ -68,6 +68,8 @@ use crate::{EditError, Merge, Writer};
 pub struct Causal<S: DotStore> {
     pub(crate) held: Indexed<S>,
     pub(crate) seen: DotSet,
+    /// How often a dot may have come to name another entry here. Until this changes, entries need no second comparison.
+    pub(crate) rewrites: u32,
 }
 
 /// The dots that a replica has seen and those that are live. From this, another replica can compute the smallest delta
@@ -107,7 +109,7 @@ impl<S: DotStore> Causal<S> {
     /// The seed is not part of the value. It affects neither order nor encoded bytes.
     #[must_use]
     pub fn with_seed(seed: u64) -> Self {
-        Self { held: Indexed::with_seed(seed), seen: DotSet::with_seed(seed) }
+        Self { held: Indexed::with_seed(seed), seen: DotSet::with_seed(seed), rewrites: 0 }
     }
 
     /// Returns the seed of its hash tables. An empty state merges a delta that was decoded with this seed without a copy.
@@ -411,7 +413,9 @@ impl<S: DotStore> Causal<S> {
     /// Where this may have happened, merge `other.to_delta()` instead of `other`: it compares the entries.
     #[must_use]
     pub fn equivocations(&self, delta: &Delta<S>) -> Vec<Dot> {
-        let clashes = equivocation::differing(&self.known_in(delta), &|dot| self.held.entry(dot), &delta.entries);
+        let clashes = equivocation::differing::<S>(&self.known_in(delta), &|dot| self.held.entry(dot), &|dot| {
+            delta.entries.get(dot)
+        });
         clashes.into_iter().map(|(dot, ..)| dot).collect()
     }
 
@@ -423,6 +427,7 @@ impl<S: DotStore> Causal<S> {
                 return false;
             }
             self.held.take_out(dot);
+            self.rewrites = self.rewrites.wrapping_add(1);
         }
         self.held.put_in(dot, entry);
         true
@@ -478,6 +483,7 @@ impl<S: DotStore> Causal<S> {
         for (dot, _, entry) in replaced {
             held.take_out(dot);
             held.put_in(dot, entry);
+            self.rewrites = self.rewrites.wrapping_add(1);
         }
         has_changed
     }
@@ -586,7 +592,7 @@ impl<S: DotStore> Causal<S> {
         let held = Indexed::of(store, seed).map_err(Invalid::Twice)?;
         let mut unseen = None;
         held.live.unseen_by(&seen, |dots, _| unseen = Some(dots.first()));
-        unseen.map_or(Ok(Self { held, seen }), |dot| Err(Invalid::NotSeen(dot)))
+        unseen.map_or(Ok(Self { held, seen, rewrites: 0 }), |dot| Err(Invalid::NotSeen(dot)))
     }
 }
 

@@ -734,6 +734,10 @@ impl<P: Place> Live<P> {
             // text would take an insertion for each page.
             let mut open = 0..0;
             for page in pages.0.iter() {
+                if page.number * PAGE == open.end && page.bits.iter().all(|word| *word == u64::MAX) {
+                    open.end += PAGE;
+                    continue;
+                }
                 for (first, len) in bit_runs(page.bits) {
                     let first = page.number * PAGE + first as u64;
                     if first != open.end {

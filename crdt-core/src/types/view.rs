@@ -180,7 +180,7 @@ impl<'a> View<'a> {
         })
     }
 
-    fn exactly_below(self, step: &Step) -> Option<Self> {
+    pub(crate) fn exactly_below(self, step: &Step) -> Option<Self> {
         let shape = self.shape.below(step)?;
         match (self.stored, step) {
             (Stored::Json(shown), _) => Some(self.inner(shape, Stored::Json(shown.below(step)?))),

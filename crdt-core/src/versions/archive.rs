@@ -11,7 +11,9 @@ use alloc::vec::Vec;
 use crate::clock::dot_set::DotSet;
 use crate::collections::nested::Nested as _;
 use crate::state::causal::Summary;
+use crate::state::equivocation::clashes;
 use crate::state::store::DotStore;
+use crate::visibility::{add_part, part_of};
 use crate::{Causal, Delta, Merge as _};
 
 /// Saved versions of one state. It holds each entry once, however many versions have it.
@@ -35,8 +37,8 @@ use crate::{Causal, Delta, Merge as _};
 /// assert_eq!(letter.to_string(), "Dear Ada");
 /// ```
 ///
-/// **Cost.** A version takes its new entries and two sets of dots. Viewing takes time in the size of the version. Saving,
-/// removing and erasing take time in the size of the archive.
+/// **Cost.** A version takes its new entries and two sets of dots. Viewing takes time in the size of the version. Saving
+/// and erasing take time in the size of the archive.
 #[derive(Clone)]
 pub struct Archive<S: DotStore> {
     /// The oldest first. A new pool begins only if a dot has come to name another entry.
@@ -50,6 +52,10 @@ pub(super) struct Pool<S: DotStore> {
     /// The entries of these versions. It has seen no other dots.
     pub(super) entries: Causal<S>,
     pub(super) versions: Vec<Version>,
+    /// The dots under which the [followed](Archive::save_followed) state is known to have no other entry than this pool.
+    agreed: DotSet,
+    /// The number of rewrites that the state had when those were compared.
+    rewrites: u32,
 }
 
 /// A version in an [`Archive`].
@@ -121,35 +127,105 @@ impl<S: DotStore> Archive<S> {
         keep: Retention,
     ) -> Result<u64, ArchiveFull> {
         let mut next = self.clone();
-        next.expire(now_ms, keep);
-        let id = next.add(state, name, now_ms).ok_or(ArchiveFull)?;
-        if next.encode().len() > keep.bytes_max {
-            // Otherwise, a save that can't succeed would encode the archive once for each version.
-            let mut least = next.clone();
-            least.retain(&|version| version.name.is_some() || version.id == id);
-            if least.encode().len() > keep.bytes_max {
-                return Err(ArchiveFull);
-            }
-        }
-
-        while next.versions().count() > keep.versions_max || next.encode().len() > keep.bytes_max {
-            let oldest = next.versions().find(|version| version.name.is_none() && version.id != id);
-            next.remove(oldest.ok_or(ArchiveFull)?.id);
-        }
-
+        next.unfollow();
+        let (id, _) = next.save_followed(state, name, now_ms, keep)?;
+        next.unfollow();
         *self = next;
         Ok(id)
+    }
+
+    /// Like [`save`](Self::save), and also returns the encoded archive. After an error, the archive must be dropped.
+    ///
+    /// The archive *follows* this state: it remembers which entries it has compared, and so costs one encoding and what
+    /// differs. Call [`unfollow`](Self::unfollow) before you pass another state, even a clone.
+    ///
+    /// # Errors
+    /// As [`save`](Self::save).
+    #[doc(hidden)]
+    pub fn save_followed(
+        &mut self,
+        state: &Causal<S>,
+        name: Option<&str>,
+        now_ms: u64,
+        keep: Retention,
+    ) -> Result<(u64, Vec<u8>), ArchiveFull> {
+        self.expire(now_ms, keep);
+        let id = self.add(state, name, now_ms).ok_or(ArchiveFull)?;
+        let is_kept = |version: &Version| version.name.is_some() || version.id == id;
+
+        let mut is_known_to_fit = false;
+        loop {
+            if self.versions().count() <= keep.versions_max {
+                let bytes = self.encode();
+                if bytes.len() <= keep.bytes_max {
+                    return Ok((id, bytes));
+                }
+
+                // Otherwise, a save that can't succeed would encode the archive once for each version.
+                if !is_known_to_fit {
+                    let mut least = self.clone();
+                    least.retain(&is_kept);
+                    if least.encode().len() > keep.bytes_max {
+                        return Err(ArchiveFull);
+                    }
+                    is_known_to_fit = true;
+                }
+            }
+
+            let oldest = self.versions().find(|version| !is_kept(version));
+            self.remove(oldest.ok_or(ArchiveFull)?.id);
+        }
+    }
+
+    /// Forgets what it knows of the [followed](Self::save_followed) state.
+    #[doc(hidden)]
+    pub fn unfollow(&mut self) {
+        for pool in &mut self.pools {
+            pool.agreed = DotSet::new();
+        }
+    }
+
+    /// Returns the dots under which the [followed](Self::save_followed) state may have other entries than a version.
+    #[doc(hidden)]
+    pub fn clashes_of_followed(&mut self, id: u64, state: &Causal<S>) -> DotSet {
+        self.find(id).map_or_default(|(pool, _)| self.pools[pool].clashes(state))
+    }
+
+    /// Calls `f` with the state of a version, and returns whether there is one. `f` must leave that state as it was.
+    ///
+    /// Unlike [`view`](Self::view), it copies only the entries that other versions have and this one lacks.
+    #[doc(hidden)]
+    pub fn lend(&mut self, id: u64, f: &mut dyn FnMut(&mut Causal<S>)) -> bool {
+        let Some((pool, version)) = self.find(id) else { return false };
+        let Pool { entries, versions, .. } = &mut self.pools[pool];
+        let summary = &versions[version].summary;
+        let others = entries.seen.difference(&summary.live);
+        if others.len() > summary.live.len() {
+            f(&mut copy_of(entries, summary));
+            return true;
+        }
+
+        let aside = part_of(&entries.held, &others);
+        entries.take_out(&others);
+        let all = core::mem::replace(&mut entries.seen, summary.seen.clone());
+        f(entries);
+        add_part(entries, &aside.held, &others);
+        entries.seen = all;
+        true
+    }
+
+    /// Returns the index of the pool that has a version, and its index there.
+    fn find(&self, id: u64) -> Option<(usize, usize)> {
+        let in_pool = |pool: &Pool<S>| pool.versions.iter().position(|version| version.id == id);
+        self.pools.iter().enumerate().find_map(|(at, pool)| Some((at, in_pool(pool)?)))
     }
 
     /// Returns the state as it was. It is also a fork: edit it with a writer of a fresh id, and merge it back if you like.
     #[must_use]
     pub fn view(&self, id: u64) -> Option<Causal<S>> {
-        self.pools.iter().find_map(|Pool { entries, versions }| {
-            let Summary { seen, live } = &versions.iter().find(|version| version.id == id)?.summary;
-            let mut state = Causal::<S>::with_seed(entries.held.live.seed());
-            state.merge(Delta { own: seen.clone(), ..entries.restrict(live) });
-            Some(state)
-        })
+        let (pool, version) = self.find(id)?;
+        let Pool { entries, versions, .. } = &self.pools[pool];
+        Some(copy_of(entries, &versions[version].summary))
     }
 
     /// Removes a version, with the entries that no other one has. Returns whether it was there.
@@ -172,18 +248,20 @@ impl<S: DotStore> Archive<S> {
     fn add(&mut self, state: &Causal<S>, name: Option<&str>, time_ms: u64) -> Option<u64> {
         // A pool has one entry for each dot. So start a new one if the state has another entry under one of its dots,
         // which happens when edits were reissued.
-        if self.pools.last().is_none_or(|pool| !pool.entries.clashes_with(state).is_empty()) {
-            self.pools.push(Pool { entries: Causal::with_seed(state.held.live.seed()), versions: Vec::new() });
+        if self.pools.last_mut().is_none_or(|pool| !pool.clashes(state).is_empty()) {
+            self.pools.push(Pool { rewrites: state.rewrites, ..Pool::of(Causal::with_seed(state.hash_seed())) });
         }
 
-        let Pool { entries, versions } = self.pools.last_mut()?;
+        let Pool { entries, versions, agreed, .. } = self.pools.last_mut()?;
         let summary = state.summary();
         if let Some(newest) = versions.last().filter(|newest| name.is_none() && newest.summary == summary) {
             return Some(newest.id);
         }
 
         // Copy only the entries that the pool lacks.
-        entries.merge(state.restrict(&summary.live.difference(entries.seen())));
+        let lacked = summary.live.difference(entries.seen());
+        entries.merge(state.restrict(&lacked));
+        agreed.union_with(&lacked);
         self.last_id = self.last_id.checked_add(1)?;
         versions.push(Version { id: self.last_id, name: name.map(String::from), time_ms, summary });
         Some(self.last_id)
@@ -203,7 +281,32 @@ impl<S: DotStore> Archive<S> {
     }
 }
 
+/// Copies the state of a version out of the entries of its pool.
+fn copy_of<S: DotStore>(entries: &Causal<S>, Summary { seen, live }: &Summary) -> Causal<S> {
+    let mut state = Causal::<S>::with_seed(entries.hash_seed());
+    state.merge(Delta { own: seen.clone(), ..entries.restrict(live) });
+    state
+}
+
 impl<S: DotStore> Pool<S> {
+    /// Makes a pool that has no versions yet.
+    pub(super) fn of(entries: Causal<S>) -> Self {
+        Self { entries, versions: Vec::new(), agreed: DotSet::new(), rewrites: 0 }
+    }
+
+    /// Returns the dots under which the followed state has other entries. It compares each entry only once.
+    fn clashes(&mut self, state: &Causal<S>) -> DotSet {
+        if core::mem::replace(&mut self.rewrites, state.rewrites) != state.rewrites {
+            self.agreed = DotSet::new();
+        }
+
+        // A dot that the state has retired stays so, but one that it has not seen may still come with any entry.
+        let unknown = self.entries.seen.difference(&self.agreed).intersection(&state.seen);
+        let clashes = clashes(&self.entries.held, &state.held, &unknown);
+        self.agreed.union_with(&unknown.difference(&clashes));
+        clashes
+    }
+
     /// Returns the dots of the entries that any of its versions holds.
     pub(super) fn used(&self) -> DotSet {
         let mut used = DotSet::new();
@@ -219,6 +322,7 @@ impl<S: DotStore> Pool<S> {
         let unused = self.entries.seen.difference(&self.used());
         self.entries.merge(Delta::retiring(DotSet::new(), unused.clone()));
         self.entries.seen.subtract(&unused);
+        self.agreed.subtract(&unused);
     }
 }
 

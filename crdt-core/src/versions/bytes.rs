@@ -28,7 +28,7 @@ impl<S: DotStore> Archive<S> {
         to.varint(self.last_id);
         to.varint(self.pools.len() as u64);
 
-        for Pool { entries, versions } in &self.pools {
+        for Pool { entries, versions, .. } in &self.pools {
             to.bytes(&entries.encode());
             to.varint(versions.len() as u64);
             for Version { id, name, time_ms, summary } in versions {
@@ -69,7 +69,7 @@ impl<S: DotStore> Archive<S> {
         let mut from = Decoder::within(body.map_err(|kind| DecodeError { at: 0, kind })?, 1, &no_ids, limits);
         let mut archive = Self { last_id: from.varint()?, pools: Vec::new() };
         for _ in 0..from.count(1)? {
-            let mut pool = Pool::<S> { entries: Causal::decode_within(from.bytes()?, limits)?, versions: Vec::new() };
+            let mut pool = Pool::<S>::of(Causal::decode_within(from.bytes()?, limits)?);
             for _ in 0..from.count(1)? {
                 pool.versions.push(read_version(&mut from, limits)?);
             }

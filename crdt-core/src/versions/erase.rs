@@ -3,7 +3,6 @@
 //! An entry of a version is erased if the state has seen it, and shows neither it nor a copy of it. An undo or a
 //! restore writes such copies under new dots, so they have to be recognised by their content.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
@@ -11,6 +10,7 @@ use crate::Causal;
 use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
+use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::{Detail, Sharers};
 use crate::state::store::DotStore;
@@ -45,7 +45,7 @@ impl<S: DotStore> Archive<S> {
                 let first = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape);
                 // Nobody can delete running totals in the state.
                 let is_total = matches!(first.kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter);
-                if is_total && present.entries.contains_key(&first.path) || !is_meant(&first.path) {
+                if is_total && present.at(&first.path).next().is_some() || !is_meant(&first.path) {
                     return;
                 }
 
@@ -96,19 +96,27 @@ impl<S: DotStore> Pool<S> {
 /// The entries of a state by path, to find the copies of an entry whatever their dots are.
 struct Present<'s, S: DotStore> {
     store: &'s S,
-    entries: BTreeMap<Path, Vec<S::Entry>>,
+    /// Ascending by path.
+    entries: Vec<(Path, S::Entry)>,
 }
 
 impl<'s, S: DotStore> Present<'s, S> {
     /// Indexes all entries of a state by their paths. A run of dots is represented by its first entry.
     fn of(state: &'s Causal<S>) -> Self {
         let store = &state.held.store;
-        let mut entries = BTreeMap::<Path, Vec<S::Entry>>::new();
+        let mut entries = Vec::new();
         store.visit(&mut |dots, place| {
             let entry = store.entry(dots.first(), &place);
-            entries.entry(place_of::<S>(&entry).0).or_default().push(entry);
+            entries.push((place_of::<S>(&entry).0, entry));
         });
+        entries.order_by(|one, other| one.0.cmp(&other.0));
         Self { store, entries }
+    }
+
+    /// Iterates over the entries at a path.
+    fn at(&self, path: &Path) -> impl Iterator<Item = &S::Entry> {
+        let first = self.entries.partition_point(|(other, _)| other < path);
+        self.entries[first..].iter().take_while(move |(other, _)| other == path).map(|(_, entry)| entry)
     }
 
     /// Returns whether the state still shows the content of an archived entry under another dot, so that the entry must
@@ -126,7 +134,7 @@ impl<'s, S: DotStore> Present<'s, S> {
         // Where an item, a key or a node once stood is no content, as long as it is there.
         let observed = self.store.observe(entry, &mut Path::new());
         matches!(observed, Observed::Present | Observed::Index(_) | Observed::Node { .. })
-            || self.entries.get(&path).is_some_and(|entries| entries.contains(entry))
+            || self.at(&path).any(|other| other == entry)
     }
 }
 

@@ -299,3 +299,18 @@ fn a_late_claim_covers_only_the_edits_before_the_first_claim_of_its_id() {
     assert_eq!(authors.passages(state.text("body").unwrap()), passages);
     assert_eq!(authors.among(&before_claims), [&ada]);
 }
+
+/// The archive compares an entry of the state that it follows only once, unless the state has replaced entries since.
+#[test]
+fn a_followed_state_is_compared_again_when_a_dot_names_another_entry() {
+    let mut replica = written("abc");
+    let mut archive = Archive::new();
+    let (first, _) = archive.save_followed(&replica.state, None, 0, Retention::default()).unwrap();
+    assert!(archive.clashes_of_followed(first, &replica.state).is_empty());
+
+    replica.state.merge(written("xyz").state.to_delta());
+    assert_eq!(archive.clashes_of_followed(first, &replica.state).len(), 3);
+    let (second, bytes) = archive.save_followed(&replica.state, None, 0, Retention::default()).unwrap();
+    assert_eq!(bytes, archive.encode());
+    assert_eq!([first, second].map(|id| archive.view(id).unwrap()), [written("abc").state, replica.state]);
+}

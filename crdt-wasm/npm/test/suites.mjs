@@ -31,6 +31,7 @@ const all = [...new Set(["growth.test.mjs", ...inChromium, ...inNode])];
 const V8_FLAGS = {
   "cost.test.mjs": ["--no-opt"],
   "growth.test.mjs": ["--no-opt", "--no-maglev"],
+  "growth.versions.test.mjs": ["--no-opt", "--no-maglev"],
   "instructions.test.mjs": ["--no-opt", "--no-maglev"],
   "removals.test.mjs": ["--no-opt", "--no-maglev"],
   "small.test.mjs": ["--no-opt", "--no-maglev"],

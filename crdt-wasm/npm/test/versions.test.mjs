@@ -88,6 +88,34 @@ test("limits drop automatic versions, and never named ones", async (context) => 
   await assert.rejects(openVersions(doc, { store, keep: { count: NaN } }), { code: "OUT_OF_RANGE" });
 });
 
+test("a save has the document of its call, also if another tab has changed the versions since they were loaded", async () => {
+  const { doc, store, versions, body } = await start({ count: 1 });
+  const full = await versions.save("fills the archive");
+  const inOtherTab = await openVersions(createDoc(options), { store });
+  await inOtherTab.delete(full.id);
+
+  const saving = versions.save("second");
+  body.clear();
+  const { id } = await saving;
+  assert.deepEqual([id, (await inOtherTab.view(id)).snapshot().body], [full.id + 1, "Dear Ada"]);
+  await versions.restore(id);
+  assert.equal(doc.snapshot().body, "Dear Ada");
+
+  await inOtherTab.delete(id);
+  for (const call of ["diff", "restore"]) await assert.rejects(versions[call](id), { code: "OUT_OF_RANGE", message: /no version/ });
+});
+
+test("a diff passes over a register under the name of a map with numbers as keys", async () => {
+  const doc = createDoc({ schema: { seats: t.wholeMap(t.lwwRegister(), { keys: "number" }) }, documentId: "d" });
+  const other = createDoc({ schema: { seats: t.lwwRegister() }, documentId: "d" });
+  doc.assign({ seats: new Map([[1, "ada"]]) });
+  const versions = await openVersions(doc, { store: memoryStore() });
+  const { id } = await versions.save();
+  other.root.seats.set("none");
+  meet(doc, other);
+  assert.deepEqual(await versions.diff(id), []);
+});
+
 test("damaged versions are not written over", async () => {
   const { store, versions } = await start();
   await versions.save();

@@ -203,6 +203,7 @@ impl<S: DotStore> Checkpoint<S> {
         state.forget_removed();
         forgotten.union_with(totals.own());
         state.seen.subtract(&forgotten);
+        state.rewrites = state.rewrites.wrapping_add(1);
         totals
     }
 }

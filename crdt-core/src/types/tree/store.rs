@@ -31,6 +31,14 @@ impl<M: Removable> Forest<M> {
         self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
     }
 
+    /// Visits the dots of the birth and the moves of a node, if it exists.
+    pub(crate) fn visit_edges_of(&self, id: Dot, visit: &mut dyn FnMut(DotRun)) {
+        let Some(node) = self.graph.find(id) else { return };
+        for edge in self.graph.edges_of(node) {
+            visit(self.graph.dot(edge).into());
+        }
+    }
+
     fn place_of(&self, edge: SlotId) -> TreePlace<M::Place> {
         if self.graph.edge(edge).is_birth() { TreePlace::Birth(edge) } else { TreePlace::Move(edge) }
     }

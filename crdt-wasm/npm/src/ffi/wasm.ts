@@ -92,7 +92,7 @@ export function answerOf(answer: Bytes): Reader {
 const BYTES_MAX = 256 << 20;
 
 /** These calls take or make bytes of any length and depth. All others take what was measured before: a link checks its own frames. */
-const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve", "restore", "successive", "encode_shown", "encode_exact", "encode_fork", "shown_version", "bare_state", "erase_hidden", "conflicts", "settle_conflict", "complete_conflict", "is_outside_schema", "removed_around"];
+const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve", "restore", "encode_shown", "encode_exact", "encode_fork", "shown_version", "bare_state", "erase_hidden", "conflicts", "settle_conflict", "complete_conflict", "is_outside_schema", "removed_around"];
 
 /**
  * Every function of the seam, guarded: before the bytes are there it is `NOT_READY`, and a trap, which is a bug of ours,

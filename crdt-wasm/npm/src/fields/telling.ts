@@ -503,6 +503,9 @@ function isVisibleChange(at: Base<unknown>, item: Value | undefined, { tag, numb
   if (kind.endsWith("Set"))
     return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
 
+  // A container has no value of its own, and its snapshot may be none that can be encoded.
+  if (at instanceof StructField || at instanceof GrowMap || hasItems(at)) return false;
+
   // `make` reads the field from the document, past its cached snapshot.
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
   if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On)

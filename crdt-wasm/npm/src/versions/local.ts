@@ -3,12 +3,13 @@ import { type Bytes, type Reader, Writer } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { encodeValue, readValue } from "../base/values.js";
 import type { Doc } from "../document/doc.js";
-import { copyOf } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Schema } from "../fields/schema.js";
 import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 import { changeArchive, inTurn, readArchive } from "../store/archive.js";
 import type { Store } from "../store/store.js";
+import { change, type Changed, load } from "./loaded.js";
+import { missing, NO_BYTES } from "./source.js";
 import { type Archive, saying, type Version, Versions } from "./versions.js";
 
 /** Limits for the versions of one document. To keep them, the oldest automatic versions are dropped. Named ones never are. */
@@ -29,6 +30,8 @@ export interface VersionsOptions {
 }
 
 const DAY_MS = 86_400_000;
+/** An answer of the wasm that has nothing but its code. */
+const SUCCESS = Uint8Array.of(0);
 
 /**
  * Opens the versions of a document, and drops those that are too old. They stay on this device. There is nothing to close.
@@ -63,35 +66,62 @@ class InStore<S extends Schema> implements Archive {
   }
 
   async save(name: string | undefined): Promise<Version> {
-    const [named, copy] = [encodeValue(name ?? null).slice(), copyOf(this.#doc, { hidden: true })];
+    const { core, deltas } = this.#doc.inside;
+    const named = encodeValue(name ?? null).slice();
+    const saveFrom = (other: Uint8Array) => change(core, (doc) => seam.archive_save(doc, other, named, this.#limits, Date.now()));
+
+    // The document may change before the store answers. So the version goes into the loaded archive at once.
+    let early: Changed;
+    const saving = deltas.takeStored("save", () => {
+      try {
+        early = saveFrom(NO_BYTES);
+      } catch (error) {
+        // That archive may be outdated. The second attempt has an empty one.
+        if (!CrdtError.is(error) || error.code !== "TOO_LARGE") throw error;
+        early = saveFrom(NO_BYTES);
+      }
+      return SUCCESS;
+    });
+
     // Its turn is taken now, so that a later erasure finds it.
     const saved = this.#inTurn(async () => {
-      const state = await copy;
-      return this.#change((doc, archive) => seam.archive_save(doc, archive, state, named, this.#limits, Date.now()));
+      await saving;
+      return this.#replace((stored) => {
+        if (stored.toBase64() === early.base) return early;
+        load(core, stored);
+        return saveFrom(early.archive);
+      });
     });
-    const [from] = await Promise.all([saved, copy]).catch(saying("TOO_LARGE", "this version and the named ones exceed the limits: delete one, or raise `keep`"));
+    const [from] = await Promise.all([saved, saving]).catch(saying("TOO_LARGE", "this version and the named ones exceed the limits: delete one, or raise `keep`"));
     return readVersions(from).at(-1) as Version;
   }
 
   async list(): Promise<readonly Version[]> {
-    return readVersions(answerOf(await this.#read(seam.archive_list)));
+    (await this.fetch())();
+    return readVersions(answerOf(seam.archive_list(this.#doc.inside.core.doc)));
   }
 
   async encode(id: number): Promise<Bytes> {
-    const state = bytesOf(await this.#read((doc, archive) => seam.archive_view(doc, archive, id)));
-    if (state.length === 0) throw new CrdtError("OUT_OF_RANGE", `there is no version ${id}: it may have been dropped`);
+    (await this.fetch())();
+    const state = bytesOf(seam.archive_view(this.#doc.inside.core.doc, id));
+    if (state.length === 0) throw missing(id);
     return state.slice();
   }
 
+  async fetch(): Promise<() => void> {
+    const archive = await this.#inTurn(() => readArchive(this.#store, this.#doc.documentId));
+    return () => void load(this.#doc.inside.core, archive);
+  }
+
   async delete(id: number): Promise<boolean> {
-    const from = await this.#inTurn(() => this.#change((doc, archive) => seam.archive_remove(doc, archive, id, this.#limits, Date.now())));
+    const from = await this.#inTurn(() => this.#change((doc) => seam.archive_remove(doc, id, this.#limits, Date.now())));
     return from.byte() === 1;
   }
 
   async erase(place: Base<unknown>, force: boolean): Promise<void> {
     await this.#inTurn(async () => {
       await this.#doc.inside.writes.stored();
-      await this.#change((doc, archive) => place.reach((handle) => seam.archive_erase(doc, archive, handle, Number(force))));
+      await this.#change((doc) => place.reach((handle) => seam.archive_erase(doc, handle, Number(force))));
     }).catch(saying("OUT_OF_RANGE", "versions have edits that this replica lacks: sync first, or erase all of those with `force`"));
   }
 
@@ -103,20 +133,21 @@ class InStore<S extends Schema> implements Archive {
     });
   }
 
-  async #read(ask: Call): Promise<Bytes> {
-    const archive = await this.#inTurn(() => readArchive(this.#store, this.#doc.documentId));
-    return ask(this.#doc.inside.core.doc, archive);
+  /** Changes the stored archive. @returns what follows the new archive in the answer. */
+  #change(call: (doc: number) => Bytes): Promise<Reader> {
+    const { core } = this.#doc.inside;
+    return this.#replace((stored) => {
+      load(core, stored);
+      return change(core, call);
+    });
   }
 
-  /** @returns what follows the new archive in the answer. */
-  async #change(change: Call): Promise<Reader> {
-    let from: Reader | undefined;
-    await changeArchive(this.#store, this.#doc.documentId, (archive) => (from = answerOf(change(this.#doc.inside.core.doc, archive))).block());
-    return from as Reader;
+  async #replace(make: (stored: Uint8Array) => Changed): Promise<Reader> {
+    let changed: Changed | undefined;
+    await changeArchive(this.#store, this.#doc.documentId, (stored) => (changed = make(stored)).archive);
+    return (changed as Changed).rest;
   }
 }
-
-type Call = (doc: number, archive: Uint8Array) => Bytes;
 
 function readVersions(from: Reader): Version[] {
   const versions: Version[] = [];

@@ -4,11 +4,12 @@ import { readChanges } from "../fields/changes.js";
 import type { Core } from "../fields/core.js";
 import type { AnyType, Kind } from "../fields/schema.js";
 import { answerOf, seam } from "../ffi/wasm.js";
+import type { Source } from "./source.js";
 
 /** @internal Puts the entries back. That needs all edits of the version. */
-export function restoreEntries(core: Core, state: Uint8Array, origin: unknown): Path[] {
+export function restoreEntries(core: Core, { id, state }: Source, origin: unknown): Path[] {
   core.admit(core.root);
-  const from = answerOf(seam.restore(core.doc, state));
+  const from = answerOf(seam.restore(core.doc, state, id));
   // What the schema does not name has only the handle of the root.
   const places = readChanges(from).filter(({ handle }) => handle !== 0);
   core.undone(from, origin);

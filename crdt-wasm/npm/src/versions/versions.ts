@@ -3,14 +3,17 @@ import { CrdtError } from "../base/errors.js";
 import { keepUnwrapped } from "../base/foreign.js";
 import type { Field, Path } from "../base/field.js";
 import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
-import { copyOf, forks, withoutName } from "../document/seed.js";
+import { migrationsOf } from "../document/migrate.js";
+import { forks, withoutName } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
 import type { Schema } from "../fields/schema.js";
 import { answerOf, bytesOf, ok, seam } from "../ffi/wasm.js";
-import { migrated } from "./migrated.js";
+import { changesBetween } from "./diff.js";
+import { checkMigrations, migrated } from "./migrated.js";
 import { restoreEntries, restoreValues } from "./restore.js";
+import { NO_BYTES, PRESENT, type Source } from "./source.js";
 
 /** A saved version of a document. */
 export interface Version {
@@ -35,6 +38,8 @@ export interface Archive {
   save(name: string | undefined): Promise<Version>;
   list(): Promise<readonly Version[]>;
   encode(id: number): Promise<Bytes>;
+  /** Reads a local archive. The result loads it into the wasm. */
+  fetch?(): Promise<() => void>;
   delete(id: number): Promise<boolean>;
   erase(place: Base<unknown>, force: boolean): Promise<void>;
 }
@@ -93,16 +98,8 @@ export class Versions<S extends Schema> {
 
   /** Returns the changes from one version to another, or to the present, as `onChange` reports them. Restored text counts as unchanged. */
   async diff(from: number | Uint8Array, to?: number | Uint8Array): Promise<readonly Change[]> {
-    const [first, second] = await Promise.all([this.#stateOf(from), to === undefined ? copyOf(this.#doc, { hidden: true }) : this.#stateOf(to)]);
-    const states = answerOf(seam.successive(this.#doc.inside.core.doc, first, second));
-    const [doc, batches] = [this.#open(states.block()), [] as (readonly Change[])[]];
-    try {
-      doc.onChange(({ changes }) => void batches.push(changes));
-      doc.merge(states.block());
-      return batches.flat();
-    } finally {
-      doc.dispose();
-    }
+    const [first, second] = await Promise.all([this.#find(from), to === undefined ? () => PRESENT : this.#find(to)]);
+    return changesBetween(this.#doc, first(), second());
   }
 
   /**
@@ -114,7 +111,8 @@ export class Versions<S extends Schema> {
    * arrive, as after the notice `reissued`, pass `force`. That writes what differs, as `assign` does.
    */
   async restore(version: number | Uint8Array, { origin, force }: { origin?: unknown; force?: boolean } = {}): Promise<{ readonly skipped: readonly Path[] }> {
-    const [state, { core }] = [await this.#stateOf(version, !force), this.#doc.inside];
+    const source = force ? { id: NaN, state: await this.#stateOf(version) } : (await this.#find(version, true))();
+    const { core } = this.#doc.inside;
     for (const history of core.histories) history.endStep();
     const inOneStep = async (restore: () => Path[]) =>
       core.step(() => {
@@ -123,10 +121,10 @@ export class Versions<S extends Schema> {
         return { skipped };
       }, origin);
     if (force) {
-      const view = this.#open(state);
+      const view = this.#open(source.state);
       return inOneStep(() => restoreValues(core, view.snapshot())).finally(() => view.dispose());
     }
-    return inOneStep(() => restoreEntries(core, state, origin)).catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, or use `force`"));
+    return inOneStep(() => restoreEntries(core, source, origin)).catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, or use `force`"));
   }
 
   /** Deletes a version, with the data that no other one has. @returns whether it was there. */
@@ -164,6 +162,23 @@ export class Versions<S extends Schema> {
 
   #open(initial: Uint8Array): MemoryDoc<S> {
     return createDoc({ schema: this.#doc.inside.definition.schema as S, initial });
+  }
+
+  /** Fetches a version. Call the result right before its use, as the wasm may load another archive in between. */
+  async #find(version: number | Uint8Array, isRestore = false): Promise<() => Source> {
+    // Migrations run on a copy of the whole version.
+    if (isBytes(version) || !this.#archive.fetch || migrationsOf(this.#doc).length > 0) {
+      const state = await this.#stateOf(version, isRestore);
+      return () => ({ id: NaN, state });
+    }
+
+    const source = { id: checked(version as number), state: NO_BYTES };
+    const load = await this.#archive.fetch();
+    return () => {
+      load();
+      checkMigrations(this.#doc, source);
+      return source;
+    };
   }
 
   async #stateOf(version: number | Uint8Array, isRestore = false): Promise<Uint8Array> {
