@@ -29,6 +29,7 @@ export const SHARES = { keys: 0.02, cards: 0.1, text: 0.01 };
 export const [FIRST_KEYS, PACED_KEYS, PAUSE_MS] = [1_000, 3_000, 150];
 export const [FRAMES, MOVED] = [60, 200];
 const NOTES = 1_000;
+const EDITS_SINCE_VERSION = 10;
 
 /** The time and the bytes of one edit, whose delta a second replica merges. */
 async function typed(library: Library, patches: Patch[], codec?: Library["codec"]) {
@@ -234,6 +235,24 @@ const notes: Journey = async (library, share) => {
   return { "new note": created / titles.length, "loaded note": loaded / titles.length };
 };
 
+/** Saves a version of the cards, and edits a few. Then it saves again, compares and restores. */
+const versions: Journey = async (library, share): Promise<Rows> => {
+  const all = cardsOf(share);
+  const replica = library.open();
+  const rows: Rows = {};
+  if (replica.version) {
+    replica.fill(all);
+    const version = await replica.version();
+    for (let nth = 0; nth < EDITS_SINCE_VERSION; nth++) {
+      version.setTitle(Math.floor((nth * all.length) / EDITS_SINCE_VERSION), "changed");
+    }
+    for (const call of ["save", "diff", "restore"] as const) [rows[`version ${call}`]] = await timed(version[call]);
+    checkCards(replica.cards(), all);
+  }
+  await replica.dispose();
+  return rows;
+};
+
 export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   keys: [keystrokes, SHARES.keys],
   paced: [pacedKeystrokes, SHARES.keys],
@@ -242,6 +261,7 @@ export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   shapesRead: [shapesRead, 1],
   text: [largeText, SHARES.text],
   notes: [notes, SHARES.cards],
+  versions: [versions, 1],
 };
 
 /** The best of some rounds, in which the libraries take turns. */

@@ -2,6 +2,7 @@
 import * as A from "@automerge/automerge";
 import { type Bytes, createDeltaCodec, createDoc, type DeltaCodec, type MemoryDoc, openDoc, type StoredDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
+import { openVersions } from "crdt-wasm/versions";
 import { LoroDoc, LoroMap, VersionVector } from "loro-crdt";
 import * as Y from "yjs";
 import * as Y14 from "yjs14";
@@ -16,6 +17,15 @@ export type Scalar = number | string | Record<string, string>;
 export interface End {
   sent: Uint8Array[];
   receive(message: Uint8Array): void;
+}
+
+/** A saved version of the cards, and what a user does with it later. */
+export interface Version {
+  setTitle(at: number, title: string): void;
+  /** Saves another version, as bytes that could be stored. */
+  save(): unknown;
+  diff(): unknown;
+  restore(): unknown;
 }
 
 export interface Replica {
@@ -42,6 +52,8 @@ export interface Replica {
   value(): unknown;
   /** The listener is handed what changed in the text, and hears that the cards changed. */
   watch(listener: (change?: unknown) => void): void;
+  /** Saves a version, if the library can restore one. */
+  version?(): Promise<Version>;
   /** Hands the store all edits so far. */
   flush?(): unknown;
   /** Starts the library's protocol, by which two replicas find and send what the other lacks. */
@@ -100,6 +112,16 @@ function oursOf(doc: MemoryDoc<typeof schema> | StoredDoc<typeof schema>): Repli
     items: () => items.snapshot(),
     value: () => map.get("v"),
     watch: (listener) => (body.onSplice(listener), cards.subscribe(listener)),
+    async version() {
+      const versions = await openVersions(doc, { store: memoryStore() });
+      const { id } = await versions.save("first");
+      return {
+        setTitle: (at, title) => cards.at(at)?.title.set(title),
+        save: () => versions.save("second"),
+        diff: () => versions.diff(id),
+        restore: () => versions.restore(id),
+      };
+    },
     flush: () => doc.version(),
     connect() {
       const end = { sent: [] as Bytes[], receive(_frame: Bytes) {} };
@@ -247,6 +269,15 @@ const loro = withLog((bytes) => {
     value: () => map.get("v"),
     watch: (listener) => subscriptions.push(doc.subscribe(listener)),
     connect: () => handshake(doc.oplogVersion().encode(), (version) => doc.export({ mode: "update", from: VersionVector.decode(version) }), (delta) => doc.import(delta)),
+    async version() {
+      const first = doc.frontiers();
+      return {
+        setTitle: (at, title) => commit((cards.get(at) as LoroMap).set("title", title)),
+        save: () => doc.export({ mode: "snapshot" }),
+        diff: () => doc.diff(first, doc.frontiers()),
+        restore: () => commit(doc.revertTo(first)),
+      };
+    },
     encode: () => doc.export({ mode: "snapshot" }),
     dispose: () => (subscriptions.forEach((end) => end()), doc.free()),
   };

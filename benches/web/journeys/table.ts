@@ -32,6 +32,9 @@ const ROWS: Record<string, [words: string, isBytes?: true]> = {
   sync: ["the same for a client that syncs"],
   "new note": ["create a small document, and make two edits"],
   "loaded note": ["open a small document from its bytes, and read it"],
+  "version save": ["save a second version of the cards, after ten edits"],
+  "version diff": ["compare the first version with the present"],
+  "version restore": ["restore the first version"],
   "memory of cards": ["memory after storing the cards", true],
   "memory of text": ["memory after storing the text", true],
   download: ["download of a page, with brotli", true],
@@ -58,7 +61,8 @@ export function table(figures: Figures, names: Name[]): string {
       const figure = figures[row][name];
       return figure ? cell(figure, isBytes) + (figure.share ? ` (ran only ${100 * figure.share} %)` : "") : "–";
     });
-    lines.push(line([words, ...cells, (figures[row].ours.value / figures[row].yjs.value).toFixed(2)]));
+    const { ours, yjs } = figures[row];
+    lines.push(line([words, ...cells, yjs ? (ours.value / yjs.value).toFixed(2) : "–"]));
   }
   if (figures.harness) {
     lines.push(
