@@ -235,6 +235,31 @@ const notes: Journey = async (library, share) => {
   return { "new note": created / titles.length, "loaded note": loaded / titles.length };
 };
 
+/** Loads the cards and reads their titles. Then it clears the list while a listener watches, and takes that back. */
+const cleared: Journey = async (library, share): Promise<Rows> => {
+  const all = cardsOf(share);
+  const source = library.open();
+  if (source.undoable) source.fill(all);
+  const replica = library.open(source.encode());
+  await source.dispose();
+
+  const rows: Rows = {};
+  if (replica.titles && replica.undoable) {
+    const [iterate, titles] = await timed(replica.titles);
+    rows.iterate = iterate;
+    check(titles.length === all.length && titles.every((title, nth) => title === all[nth].title));
+
+    const history = replica.undoable();
+    replica.watch(() => {});
+    [rows.clear] = await timed(history.clear);
+    check(replica.cards().length === 0);
+    [rows["undo clear"]] = await timed(history.undo);
+    checkCards(replica.cards(), all);
+  }
+  await replica.dispose();
+  return rows;
+};
+
 /** Saves a version of the cards, and edits a few. Then it saves again, compares and restores. */
 const versions: Journey = async (library, share): Promise<Rows> => {
   const all = cardsOf(share);
@@ -261,6 +286,7 @@ export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   shapesRead: [shapesRead, 1],
   text: [largeText, SHARES.text],
   notes: [notes, SHARES.cards],
+  cleared: [cleared, 1],
   versions: [versions, 1],
 };
 

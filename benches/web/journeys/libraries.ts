@@ -3,7 +3,7 @@ import * as A from "@automerge/automerge";
 import { type Bytes, createDeltaCodec, createDoc, type DeltaCodec, type MemoryDoc, openDoc, type StoredDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { openVersions } from "crdt-wasm/versions";
-import { LoroDoc, LoroMap, VersionVector } from "loro-crdt";
+import { LoroDoc, LoroMap, UndoManager, VersionVector } from "loro-crdt";
 import * as Y from "yjs";
 import * as Y14 from "yjs14";
 
@@ -28,6 +28,12 @@ export interface Version {
   restore(): unknown;
 }
 
+/** The cards with a history of edits. */
+export interface Undoable {
+  clear(): void;
+  undo(): void;
+}
+
 export interface Replica {
   splice(...patch: Patch): void;
   onDelta(send: (bytes: Uint8Array) => void): void;
@@ -48,6 +54,9 @@ export interface Replica {
   text(): string;
   textLength(): number;
   cards(): readonly unknown[];
+  /** Iterates over the cards, and reads one field of each. */
+  titles?(): unknown[];
+  undoable?(): Undoable;
   items(): readonly unknown[];
   value(): unknown;
   /** The listener is handed what changed in the text, and hears that the cards changed. */
@@ -109,6 +118,11 @@ function oursOf(doc: MemoryDoc<typeof schema> | StoredDoc<typeof schema>): Repli
     text: () => body.toString(),
     textLength: () => body.length,
     cards: () => cards.snapshot(),
+    titles: () => Array.from(cards, (card) => card.title.value),
+    undoable() {
+      const history = doc.undo();
+      return { clear: () => cards.clear(), undo: () => history.undo() };
+    },
     items: () => items.snapshot(),
     value: () => map.get("v"),
     watch: (listener) => (body.onSplice(listener), cards.subscribe(listener)),
@@ -195,6 +209,11 @@ const yjs = withLog((bytes) => {
     text: () => body.toString(),
     textLength: () => body.length,
     cards: () => cards.toJSON(),
+    titles: () => cards.map((card) => (card as Y.Map<unknown>).get("title")),
+    undoable() {
+      const history = new Y.UndoManager(cards);
+      return { clear: () => cards.delete(0, cards.length), undo: () => history.undo() };
+    },
     items: () => items.toArray(),
     value: () => map.get("v"),
     watch: (listener) => (body.observe(({ delta }) => listener(delta)), cards.observeDeep(() => listener())),
@@ -269,6 +288,11 @@ const loro = withLog((bytes) => {
     value: () => map.get("v"),
     watch: (listener) => subscriptions.push(doc.subscribe(listener)),
     connect: () => handshake(doc.oplogVersion().encode(), (version) => doc.export({ mode: "update", from: VersionVector.decode(version) }), (delta) => doc.import(delta)),
+    titles: () => cards.toArray().map((card) => (card as LoroMap).get("title")),
+    undoable() {
+      const history = new UndoManager(doc, {});
+      return { clear: () => commit(cards.clear()), undo: () => history.undo() };
+    },
     async version() {
       const first = doc.frontiers();
       return {
