@@ -44,6 +44,7 @@ mod convert;
 pub mod counter;
 pub mod flag;
 mod hints;
+mod item_place;
 mod iter;
 pub(crate) mod json;
 pub mod list;

@@ -32,7 +32,7 @@ mod store;
 mod tests;
 mod visibility;
 
-pub(crate) use entry::{ItemEntry, ItemPlace};
+pub(crate) use entry::ItemEntry;
 pub use items::Items;
 pub(crate) use rule::{Remains, Rule};
 

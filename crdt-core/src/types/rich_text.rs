@@ -42,7 +42,7 @@ mod window;
 use core::fmt;
 
 use alloc::collections::BTreeMap;
-use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 pub use edit::FlowEdit;
@@ -110,7 +110,7 @@ pub struct RichText {
     free: Vec<u32>,
     slots: BTreeMap<FlowId, u32>,
     /// How many embeds name each table. There are two if two writers have each given it a new place.
-    embeds: BTreeMap<String, u32>,
+    embeds: BTreeMap<Arc<str>, u32>,
     journal: Journal,
     seed: u64,
 }

@@ -32,7 +32,7 @@ mod undo;
 mod visibility;
 
 pub use crate::data::parent::Parent;
-pub(crate) use entry::{TreeEntry, TreePlace};
+pub(crate) use entry::TreeEntry;
 pub use forest::Forest;
 
 /// An ordered tree with movable nodes, for outlines or folders. Each node holds a data type, and keeps its id and its

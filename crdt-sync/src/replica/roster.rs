@@ -66,6 +66,14 @@ struct Member {
     counted: group::Counted,
 }
 
+/// A change of the table of retired replicas.
+struct Retirement {
+    number: u64,
+    replica: ReplicaId,
+    /// The hash of the table after it.
+    hash: u64,
+}
+
 /// The replicas of a scope as far as heard.
 #[derive(Default)]
 pub(crate) struct Roster {
@@ -78,9 +86,9 @@ pub(crate) struct Roster {
     retired_dots: Arc<DotSet>,
     /// A sum of hashes over that table.
     retired_hash: u64,
-    /// Its changes in the order in which they came, each with that sum after it: who knows the table as it was, lacks
-    /// what came since. A replica may be in it twice.
-    changes: BTreeMap<u64, (ReplicaId, u64)>,
+    /// Its changes in the order in which they came: who knows the table as it was, lacks what came since. A replica may
+    /// be in it twice.
+    changes: Vec<Retirement>,
     /// The number of the last one.
     newest: u64,
     /// Those of them of which not every active replica is known to have all dots.
@@ -534,7 +542,7 @@ impl Roster {
 
         // The list of changes lets a peer be sent only the rows that it lacks.
         self.newest += 1;
-        self.changes.insert(self.newest, (replica, self.retired_hash));
+        self.changes.push(Retirement { number: self.newest, replica, hash: self.retired_hash });
         if self.changes.len() > 2 * self.retired.len() {
             self.forget_changes();
         }
@@ -547,10 +555,10 @@ impl Roster {
     /// Drops all but the last change of each retired replica.
     fn forget_changes(&mut self) {
         let mut last = BTreeMap::new();
-        for (number, (replica, _)) in self.changes.iter() {
-            last.insert(*replica, *number);
+        for change in &self.changes {
+            last.insert(change.replica, change.number);
         }
-        self.changes.retain(|number, (replica, _)| last.get(replica) == Some(number));
+        self.changes.retain(|change| last.get(&change.replica) == Some(&change.number));
     }
 
     /// Returns the number of the last change of the table.
@@ -560,15 +568,15 @@ impl Roster {
 
     /// Returns the change after which the table had this hash, if it ever had.
     pub(crate) fn change_with(&self, hash: u64) -> Option<u64> {
-        self.changes.iter().rev().find(|(_, (_, then))| *then == hash).map(|(number, _)| *number)
+        self.changes.iter().rfind(|change| change.hash == hash).map(|change| change.number)
     }
 
     /// Returns the retired replicas that were added, or whose last counter rose, after the change with this number.
     pub(crate) fn retired_since(&self, change: u64) -> Vec<(ReplicaId, u64)> {
-        let later = self.changes.range(change.saturating_add(1)..);
+        let later = &self.changes[self.changes.partition_point(|earlier| earlier.number <= change)..];
         // Collecting a map would link a sort into each page.
         let mut rows = BTreeMap::new();
-        rows.extend(later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))));
+        rows.extend(later.iter().filter_map(|change| Some((change.replica, *self.retired.get(&change.replica)?))));
         rows.into_iter().collect()
     }
 

@@ -1,8 +1,6 @@
 //! What is written of an item.
 
 use crate::clock::dot::Dot;
-use crate::collections::slab::SlotId;
-use crate::state::store::Place;
 use crate::types::sequence::{Branch, Name};
 
 /// An entry of a list: that an item was inserted, that it stays, that it was moved, or an entry of its data.
@@ -50,36 +48,5 @@ impl<E> ItemEntry<E> {
 
     pub(crate) fn inside(item: &Name, data: E) -> Self {
         Self { item: item.clone(), what: What::Data(data) }
-    }
-}
-
-/// The place of an entry in an item of a list.
-#[derive(Clone, PartialEq)]
-pub enum ItemPlace<P> {
-    /// The item was inserted.
-    Inserted,
-    /// The item stays, though its insertion was removed.
-    Kept(SlotId),
-    /// The item was moved, into the branch with this handle.
-    Moved(u32),
-    /// A place in the item's data.
-    Data(P),
-}
-
-impl<P: Place> Place for ItemPlace<P> {
-    const AXES: u8 = P::AXES;
-
-    fn along(&self, axis: u8, steps: u32) -> Self {
-        match self {
-            ItemPlace::Data(place) => ItemPlace::Data(place.along(axis, steps)),
-            place => place.clone(),
-        }
-    }
-
-    fn is_move(&self) -> bool {
-        match self {
-            ItemPlace::Data(place) => place.is_move(),
-            place => matches!(place, ItemPlace::Moved(_)),
-        }
     }
 }

@@ -6,7 +6,7 @@
 
 use alloc::boxed::Box;
 
-use super::entry::{ItemEntry, ItemPlace, What};
+use super::entry::{ItemEntry, What};
 use super::items::{Item, Items};
 use super::rule::Rule;
 use crate::Edit;
@@ -15,6 +15,7 @@ use crate::collections::slab::SlotId;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times};
 use crate::state::store::{DotStore, Removable};
+use crate::types::item_place::ItemPlace;
 use crate::types::sequence::{Branch, Name, NewElements, Sequence};
 
 type Visit<'v, M> = &'v mut dyn FnMut(DotRun, <Items<M> as DotStore>::Place);

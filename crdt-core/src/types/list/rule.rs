@@ -9,7 +9,7 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{ItemEntry, ItemPlace, What};
+use super::entry::{ItemEntry, What};
 use super::items::Items;
 use crate::Edit;
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
@@ -17,6 +17,7 @@ use crate::clock::dot_set::DotSet;
 use crate::collections::slab::SlotId;
 use crate::state::query::{Near, Query, Removal};
 use crate::state::store::{DotStore, Removable};
+use crate::types::item_place::ItemPlace;
 use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
 

@@ -5,8 +5,7 @@ use super::{Document, Node, NodePlace};
 use crate::clock::dot::Dot;
 use crate::collections::slab::SlotId;
 use crate::state::edit::overwrite::{Overwrite, Write};
-use crate::types::list::ItemPlace;
-use crate::types::tree::TreePlace;
+use crate::types::item_place::ItemPlace;
 use crate::{Edit, Timestamp, Value};
 
 /// Replaces one write of a register by `write` with the new `dot`, and returns the old write. The place of that write
@@ -30,7 +29,7 @@ pub(crate) fn swap<K: Name>(
             swap(list.data_in_slot(*slot), place, dot, write)
         }
         (Node::Tree(tree), NodePlace::Tree(place)) => {
-            let (slot, TreePlace::Data(place)) = &**place else { unreachable!("a register is data of its node") };
+            let (slot, ItemPlace::Data(place)) = &**place else { unreachable!("a register is data of its node") };
             swap(tree.data_in_slot(*slot), place, dot, write)
         }
         _ => unreachable!("only the write of a register is overwritten"),

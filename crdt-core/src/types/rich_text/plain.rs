@@ -1,6 +1,6 @@
 //! A rich text as one plain value, in the form of its snapshot in JavaScript.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -131,7 +131,7 @@ impl Export<'_> {
         ends.order();
         let mut ends = ends.into_iter().peekable();
         let mut embeds = passage.embeds.iter().peekable();
-        let mut open = BTreeMap::new();
+        let mut open = Vec::<(&str, &Value)>::new();
         let mut blocks = Vec::new();
         for ((mut at, attributes), line) in passage.blocks.into_iter().zip(passage.text.split('\n')) {
             if is_gone(&attributes, line) {
@@ -142,10 +142,12 @@ impl Export<'_> {
             let mut content = Vec::new();
             while !characters.as_str().is_empty() {
                 while let Some((_, key, value)) = ends.next_if(|(end, ..)| *end <= at) {
-                    match value {
-                        Some(value) => open.insert(key, value),
-                        None => open.remove(key),
-                    };
+                    match (open.binary_search_by_key(&key, |(key, _)| key), value) {
+                        (Ok(at), Some(value)) => open[at].1 = value,
+                        (Ok(at), None) => _ = open.remove(at),
+                        (Err(at), Some(value)) => open.insert(at, (key, value)),
+                        (Err(_), None) => {}
+                    }
                 }
 
                 let marks = self.charged(record(open.iter().map(|(key, value)| (*key, Value::clone(value)))))?;

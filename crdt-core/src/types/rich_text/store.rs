@@ -56,7 +56,7 @@ impl RichText {
 
     pub(super) fn put_style(&mut self, slot: u32, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
         if let Some(table) = style.table() {
-            *self.embeds.entry(table.clone()).or_default() += 1;
+            *self.embeds.entry(table.as_str().into()).or_default() += 1;
         }
         STYLES + self.at_mut(slot).put_style(dot, style, names).number()
     }
@@ -81,9 +81,9 @@ impl RichText {
         if place < STYLES {
             from_text(&mut self.at_mut(slot).text, dots, &place);
         } else if let Some(table) = self.at_mut(slot).remove_style(SlotId::new(place - STYLES)).table()
-            && let Some(count @ 2..) = self.embeds.remove(table)
+            && let Some((table, count @ 2..)) = self.embeds.remove_entry(table.as_str())
         {
-            self.embeds.insert(table.clone(), count - 1);
+            self.embeds.insert(table, count - 1);
         }
         if slot > 0 && self.at(slot).is_bottom() {
             let gone = core::mem::take(self.at_mut(slot));

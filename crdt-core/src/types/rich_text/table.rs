@@ -262,7 +262,7 @@ impl Edit<'_, RichText> {
     /// Removes those of these tables that no embed names any more, and the tables in them.
     pub(super) fn remove_tables(&mut self, mut tables: Vec<String>) {
         while let Some(table) = tables.pop() {
-            if self.view().is_some_and(|all| !all.embeds.contains_key(&table)) {
+            if self.view().is_some_and(|all| !all.embeds.contains_key(table.as_str())) {
                 tables.extend(self.remove_flows(&table, &|_| true));
             }
         }

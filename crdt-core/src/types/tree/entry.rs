@@ -2,9 +2,7 @@
 
 use super::position::Position;
 use crate::clock::dot::Dot;
-use crate::collections::slab::SlotId;
 use crate::data::parent::Parent;
-use crate::state::store::Place;
 
 /// An entry of a tree: the birth of a node, a move, or an entry of its data.
 #[derive(Clone, PartialEq, Debug)]
@@ -53,35 +51,5 @@ pub(super) struct Edge {
 impl Edge {
     pub(super) fn is_birth(&self) -> bool {
         self.rank == 0
-    }
-}
-
-/// The place of an entry in a node of a tree.
-#[derive(Clone, PartialEq)]
-#[non_exhaustive]
-pub enum TreePlace<P> {
-    /// The slot of a birth.
-    Birth(SlotId),
-    /// The slot of a move.
-    Move(SlotId),
-    /// A place in the node's data.
-    Data(P),
-}
-
-impl<P: Place> Place for TreePlace<P> {
-    const AXES: u8 = P::AXES;
-
-    fn along(&self, axis: u8, steps: u32) -> Self {
-        match self {
-            Self::Data(place) => Self::Data(place.along(axis, steps)),
-            place => place.clone(),
-        }
-    }
-
-    fn is_move(&self) -> bool {
-        match self {
-            Self::Data(place) => place.is_move(),
-            place => matches!(place, Self::Move(_)),
-        }
     }
 }

@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{Edge, TreeEntry, TreePlace, What};
+use super::entry::{Edge, TreeEntry, What};
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use crate::clock::dot::{Dot, DotRun};
@@ -13,6 +13,7 @@ use crate::data::parent::Parent;
 use crate::state::patch::Written;
 use crate::state::rows::{RowReader, Rows, Times, label};
 use crate::state::store::{DotStore, Removable};
+use crate::types::item_place::ItemPlace;
 use crate::{Edit, Value};
 
 impl<M: Removable> Edit<'_, Forest<M>> {
@@ -74,12 +75,12 @@ impl<M: Removable> Forest<M> {
             let node = self.enter(id);
             let edge = self.add_edge(node, id, birth);
             last_birth = Some(edge);
-            visit(row.take_dots(1), (node, TreePlace::Birth(edge)));
+            visit(row.take_dots(1), (node, ItemPlace::Kept(edge)));
 
             // Settling records whether the node exists. That is done even if its data does not fit, so that the tree
             // stays valid.
             row.enter_item();
-            let visit_data = &mut |dots, place| visit(dots, (node, TreePlace::Data(place)));
+            let visit_data = &mut |dots, place| visit(dots, (node, ItemPlace::Data(place)));
             let done = self.data[node.index()].add_row(row, None, visit_data);
             self.settle(node);
             done?;

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::entry::{Edge, TreeEntry, TreePlace, What};
+use super::entry::{Edge, TreeEntry, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
@@ -18,6 +18,7 @@ use crate::data::parent::Parent;
 use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Undoing};
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
+use crate::types::item_place::ItemPlace;
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
 const DOT_WEIGHT: usize = 24;
@@ -28,7 +29,7 @@ impl<M: Removable> Forest<M> {
         for edge in self.graph.edges_of(node) {
             visit(self.graph.dot(edge).into(), (node, self.place_of(edge)));
         }
-        self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
+        self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, ItemPlace::Data(place))));
     }
 
     /// Visits the dots of the birth and the moves of a node, if it exists.
@@ -39,8 +40,17 @@ impl<M: Removable> Forest<M> {
         }
     }
 
-    fn place_of(&self, edge: SlotId) -> TreePlace<M::Place> {
-        if self.graph.edge(edge).is_birth() { TreePlace::Birth(edge) } else { TreePlace::Move(edge) }
+    fn place_of(&self, edge: SlotId) -> ItemPlace<M::Place> {
+        if self.graph.edge(edge).is_birth() { ItemPlace::Kept(edge) } else { ItemPlace::Moved(edge.number()) }
+    }
+
+    /// The reverse of [`Self::place_of`].
+    fn edge_at(place: &ItemPlace<M::Place>) -> SlotId {
+        match place {
+            ItemPlace::Kept(edge) => *edge,
+            ItemPlace::Moved(number) => SlotId::new(*number),
+            ItemPlace::Inserted | ItemPlace::Data(_) => unreachable!("an edge is a birth or a move"),
+        }
     }
 
     /// The data of a node, also if it does not exist.
@@ -89,10 +99,11 @@ impl<M: Removable> Forest<M> {
 
     fn take_out(&mut self, dots: DotRun, (node, place): &<Self as DotStore>::Place, remember: bool) {
         match place {
-            TreePlace::Data(place) if remember => self.data[node.index()].prune_run(dots, place),
-            TreePlace::Data(place) => self.data[node.index()].take_back(dots, place),
-            TreePlace::Birth(edge) | TreePlace::Move(edge) => {
-                self.change_edges(*node, self.graph.edge(*edge).rank, &mut |graph| graph.remove(*node, *edge));
+            ItemPlace::Data(place) if remember => self.data[node.index()].prune_run(dots, place),
+            ItemPlace::Data(place) => self.data[node.index()].take_back(dots, place),
+            _ => {
+                let edge = Self::edge_at(place);
+                self.change_edges(*node, self.graph.edge(edge).rank, &mut |graph| graph.remove(*node, edge));
             }
         }
         self.settle(*node);
@@ -130,7 +141,7 @@ impl<M: Removable> Forest<M> {
             Query::Reveal(reveal) if is_birth && !has_birth(reveal.going) => {
                 if let Some(node) = node {
                     self.visit_node(node, &mut |dots, (_, place)| {
-                        reveal.add(dots, matches!(place, TreePlace::Data(_)))
+                        reveal.add(dots, matches!(place, ItemPlace::Data(_)))
                     });
                 }
                 for node in self.shape().dependents(graph, id) {
@@ -167,7 +178,7 @@ impl<M: Removable> Forest<M> {
 impl<M: Removable> DotStore for Forest<M> {
     type Entry = TreeEntry<M::Entry>;
     /// The slot of the node, and a place in it.
-    type Place = (SlotId, TreePlace<M::Place>);
+    type Place = (SlotId, ItemPlace<M::Place>);
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Tree;
@@ -188,7 +199,7 @@ impl<M: Removable> DotStore for Forest<M> {
     fn graft(&mut self, dot: Dot, TreeEntry { node, what }: Self::Entry) -> Self::Place {
         let node = self.enter(node);
         let place = match what {
-            What::Data(entry) => TreePlace::Data(self.data[node.index()].graft(dot, entry)),
+            What::Data(entry) => ItemPlace::Data(self.data[node.index()].graft(dot, entry)),
             What::Edge(edge) => {
                 let edge = self.add_edge(node, dot, edge);
                 self.place_of(edge)
@@ -200,13 +211,13 @@ impl<M: Removable> DotStore for Forest<M> {
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
         // No two edges share a place.
-        let (there, TreePlace::Data(data)) = place else {
+        let (there, ItemPlace::Data(data)) = place else {
             return self.graft(dots.first(), from.entry(dots.first(), place));
         };
         let node = self.enter(from.graph.id(*there));
         let data = self.data[node.index()].graft_from(dots, &from.data[there.index()], data);
         self.settle(node);
-        (node, TreePlace::Data(data))
+        (node, ItemPlace::Data(data))
     }
 
     fn add_row(
@@ -227,7 +238,7 @@ impl<M: Removable> DotStore for Forest<M> {
     ) -> bool {
         let What::Data(data) = &way.what else { return false };
         let node = self.enter(way.node);
-        let mut visit = |dots, place| visit(dots, (node, TreePlace::Data(place)));
+        let mut visit = |dots, place| visit(dots, (node, ItemPlace::Data(place)));
         let is_grafted = built.graft_inside(&mut self.data[node.index()], data, depth, &mut visit);
         self.settle(node);
         is_grafted
@@ -276,8 +287,8 @@ impl<M: Removable> DotStore for Forest<M> {
 
     fn entry(&self, dot: Dot, (node, place): &Self::Place) -> Self::Entry {
         let what = match place {
-            TreePlace::Birth(edge) | TreePlace::Move(edge) => What::Edge(self.graph.edge(*edge).clone()),
-            TreePlace::Data(place) => What::Data(self.data[node.index()].entry(dot, place)),
+            ItemPlace::Data(place) => What::Data(self.data[node.index()].entry(dot, place)),
+            _ => What::Edge(self.graph.edge(Self::edge_at(place)).clone()),
         };
         TreeEntry { node: self.graph.id(*node), what }
     }
@@ -289,7 +300,7 @@ impl<M: Removable> DotStore for Forest<M> {
     }
 
     fn locate(&self, dots: DotRun, (node, place): &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
-        if let TreePlace::Data(place) = place
+        if let ItemPlace::Data(place) = place
             && self.graph.exists(*node)
         {
             self.data[node.index()].locate(dots, place, visit);
