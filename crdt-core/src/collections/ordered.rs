@@ -166,6 +166,15 @@ impl<T> Ordered<T> {
         At { chunk, item: self.chunk(chunk).partition_point(is_before) }
     }
 
+    /// The place of an equal item, or where this one would go.
+    pub(crate) fn search(&self, wanted: T) -> Result<At, At>
+    where
+        T: Ord,
+    {
+        let at = self.find(|item| *item < wanted);
+        if self.get(at) == Some(&wanted) { Ok(at) } else { Err(at) }
+    }
+
     /// An item with this key, or where it would go. In a long list, the place `recent` is tried first. It need not be valid.
     #[inline]
     pub(crate) fn find_key<K: Ord>(&self, wanted: K, recent: At, key: impl Fn(&T) -> K) -> At {

@@ -105,8 +105,8 @@ pub(super) struct Shape {
     pub(super) overruled: BTreeSet<SlotId>,
     /// Nodes whose greatest move is not in force.
     pub(super) unswept: BTreeSet<SlotId>,
-    /// Parents that do not exist, each with a node that would be its child.
-    waiting: BTreeSet<(Dot, SlotId)>,
+    /// Parents that do not exist, each with a node that would be its child, in ascending order.
+    waiting: Ordered<(Dot, SlotId)>,
     /// Counts the walks towards the root.
     walks: u64,
     steps: usize,
@@ -172,8 +172,8 @@ impl Shape {
     /// Returns the nodes that may take another edge when the node with this id comes or goes: those that wait for it as
     /// their parent, and its children.
     pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<SlotId> {
-        let mut nodes: Vec<_> =
-            self.waiting.range((id, SlotId::FIRST)..=(id, SlotId::LAST)).map(|(_, node)| *node).collect();
+        let waiting = self.waiting.iter_from(self.waiting.find(|(parent, _)| *parent < id));
+        let mut nodes: Vec<_> = waiting.map_while(|(parent, node)| (*parent == id).then_some(*node)).collect();
         if let Some(children) = graph.find(id).and_then(|node| self.children(node)) {
             nodes.extend(children.iter());
         }
@@ -210,8 +210,10 @@ impl Shape {
         self.set_listed(graph, node, false);
         let in_force = self.seats[row(node)].edge.take();
         for edge in graph.edges_of(node).rev().take_while(|edge| Some(*edge) != in_force) {
-            if let Parent::Node(parent) = graph.edge(edge).parent {
-                self.waiting.remove(&(parent, node));
+            if let Parent::Node(parent) = graph.edge(edge).parent
+                && let Ok(at) = self.waiting.search((parent, node))
+            {
+                self.waiting.remove(at);
             }
         }
         self.overruled.remove(&node);
@@ -253,8 +255,10 @@ impl Shape {
                 seat.edge = Some(edge);
                 seat.parent = parent;
                 break;
-            } else if let Parent::Node(parent) = parent {
-                self.waiting.insert((parent, node));
+            } else if let Parent::Node(parent) = parent
+                && let Err(at) = self.waiting.search((parent, node))
+            {
+                self.waiting.insert(at, (parent, node));
             }
         }
 
