@@ -5,6 +5,7 @@
 //!
 //! Which places a writer chooses in a text or list, which ranks for marks, which marks for keys, and which edits for plain data, is no part of the format.
 //! Where a history gives others today, its bytes are in `tests/golden/places/`, which `GOLDEN=places` writes. The file in `v1/` stays, and must still decode and encode to itself.
+//! Before you replace a file of `places/` that a release had, copy it to the folder of that release, such as `places-90405b14/`.
 //!
 //! **To add** a case, write it here and run
 //!
@@ -438,6 +439,19 @@ fn a_fixed_history_gives_the_bytes_that_it_always_gave() {
 fn what_was_written_once_still_decodes_and_encodes_to_itself() {
     for case in cases() {
         let bytes = stored(&case.name).unwrap_or_else(|| case.bytes.clone());
+        let again = (case.again)(&bytes).unwrap_or_else(|error| panic!("{}: {error}", case.name));
+        assert_eq!(to_hex(&again), to_hex(&bytes), "{}", case.name);
+    }
+}
+
+#[test]
+fn what_a_release_wrote_with_other_places_still_decodes_and_encodes_to_itself() {
+    let cases = cases();
+    for file in fs::read_dir(folder().join("../places-90405b14")).unwrap() {
+        let path = file.unwrap().path();
+        let case =
+            cases.iter().find(|case| path.ends_with(format!("{}.hex", case.name))).expect("a case for each file");
+        let bytes = from_hex(&fs::read_to_string(&path).unwrap());
         let again = (case.again)(&bytes).unwrap_or_else(|error| panic!("{}: {error}", case.name));
         assert_eq!(to_hex(&again), to_hex(&bytes), "{}", case.name);
     }
