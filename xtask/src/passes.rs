@@ -2,16 +2,26 @@
 //!
 //! A test program is mostly generic code that runs for a moment. Inlining and keeping values in registers give nearly all
 //! of the speed. With all passes, the unit tests of crdt-core alone compile for over five minutes. Cargo has no flags for
-//! members alone, so xtask stands in as the wrapper of rustc. Test programs also get the quick instruction selection of
-//! level 0, and the libraries that of the profile, which is `.config/optimised-tests.toml`. Plain `cargo test` uses neither.
+//! members alone, so xtask stands in as the wrapper of rustc. The profile is `.config/optimised-tests.toml`. Plain
+//! `cargo test` uses neither.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::OnceLock;
 
 const AS_WRAPPER: &str = "XTASK_WRAPS_RUSTC";
-const FEW: [&str; 2] =
-    ["-Cno-prepopulate-passes", "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)),globaldce"];
+
+const FOR_LIBRARIES: &[&str] =
+    &["-Cno-prepopulate-passes", "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)),globaldce"];
+
+/// Level 0 selects instructions quickly, but would inline as much as level 2. Inlining only what makes no code longer saves
+/// over a third of the build, and the tests run as fast.
+const FOR_TESTS: &[&str] = &[
+    "-Copt-level=0",
+    "-Cno-prepopulate-passes",
+    "-Cpasses=cgscc(inline,function(sroa,simplifycfg)),globaldce",
+    "-Cllvm-args=-inline-threshold=0 -inlinehint-threshold=0",
+];
 
 /// Keeps our own debug assertions, and leaves out those that the standard library makes of unsafe code. The libraries forbid such
 /// code, and these checks take an eighth of the time, both to compile and to run.
@@ -39,7 +49,7 @@ pub(crate) fn wrap(arguments: &[String]) -> Option<ExitCode> {
     let mut command = Command::new(rustc);
     command.args(arguments);
     if has("opt-level=z") {
-        command.args(FEW).args(OWN_ASSERTIONS).args(has("--test").then_some("-Copt-level=0"));
+        command.args(if has("--test") { FOR_TESTS } else { FOR_LIBRARIES }).args(OWN_ASSERTIONS);
     }
     // In one unit, a test program compiles in a quarter less processor time, and runs faster.
     if has("--crate-name") && !arguments.iter().any(|argument| argument.starts_with("incremental=")) {

@@ -253,8 +253,13 @@ impl<S: DotStore> AsMut<Self> for Edit<'_, S> {
 pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<DotRun, 4> {
     let mut dots = SmallVec::new();
     store.visit(&mut |run, _| dots.push(run));
-    dots.order_by_key(|run: &DotRun| run.first());
+    order_runs(&mut dots);
     dots
+}
+
+/// A closure in a generic function would have the sort compiled anew for each store.
+fn order_runs(runs: &mut [DotRun]) {
+    runs.order_by_key(|run| run.first());
 }
 
 /// Returns the dots in the field `$voters` of a store, if that is a record. Removals must spare them.
