@@ -80,7 +80,7 @@ fn run_tests(programs: Programs, names: &[&str]) -> Result<Verdict, Failure> {
 pub(crate) fn tests(programs: Programs, sources: &Path, names: &[&str]) -> Result<Command, Failure> {
     let mut tests = wasm::node(&["test/run.mjs"]);
     tests.args(names.iter().map(|name| sources.join(format!("test/{name}.test.mjs"))));
-    tests.env("EXAMPLE", programs.example()?).env("RELAY", programs.relay()?).env("CHROME", web::chromium()?);
+    tests.env("EXAMPLE", programs.example()?).env("RELAY", programs.relay()?).env("CHROME", web::light_chromium()?);
     tests.env("PAGE", folder()).env("SCREENSHOTS", run::target_dir().join("screenshots"));
     Ok(tests)
 }

@@ -32,9 +32,11 @@ pub(crate) const CHROMIUM: Need = program(|| tools::chromium().is_some(), "chrom
 pub(crate) const FIREFOX: Need = program(|| tools::firefox().is_some(), "firefox-esr", Some("firefox"));
 pub(crate) const NATS: Need = server(|| has("nats-server"), "nats-server", None);
 
-pub(crate) const ALL: [Need; 16] = [
+pub(crate) const ALL: [Need; 17] = [
     NODE,
     CHROMIUM,
+    // It comes along with Chromium, and tests can do without it.
+    program(|| tools::light_chromium().is_some(), "chromium-headless-shell", None),
     FIREFOX,
     NATS,
     server(|| has("etcd"), "etcd-server", Some("etcd")),

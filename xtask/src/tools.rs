@@ -77,6 +77,11 @@ pub(crate) fn chromium() -> Option<PathBuf> {
     browser("CHROME", &["chromium", "chromium-browser", "google-chrome"])
 }
 
+/// Chromium's headless shell, if it is there. It draws no window of its own, so a test takes half the processor time.
+pub(crate) fn light_chromium() -> Option<PathBuf> {
+    browser("CHROME", &["chromium-headless-shell"]).or_else(chromium)
+}
+
 pub(crate) fn firefox() -> Option<PathBuf> {
     browser("FIREFOX", &["firefox-esr", "firefox"])
 }

@@ -32,10 +32,15 @@ pub(crate) fn chromium() -> Result<PathBuf, Failure> {
     tools::chromium().ok_or_else(|| Failure::new("no Chromium: install the package chromium, or name it in CHROME"))
 }
 
+/// The Chromium of most tests. The team workspace and the benchmarks run in the whole browser.
+pub(crate) fn light_chromium() -> Result<PathBuf, Failure> {
+    tools::light_chromium().map_or_else(chromium, Ok)
+}
+
 /// The package's test runner for these suites or files, with the relay and Chromium.
 pub(crate) fn runner(suites: &[&str]) -> Result<Command, Failure> {
     let mut command = wasm::node(&["test/run.mjs"]);
-    command.args(suites).env("CHROME", chromium()?).env("RELAY", Programs::Tested.relay()?);
+    command.args(suites).env("CHROME", light_chromium()?).env("RELAY", Programs::Tested.relay()?);
     Ok(command)
 }
 
@@ -84,7 +89,7 @@ pub(crate) fn seam_of_both() -> Checked {
 
 pub(crate) fn seam_in_chromium() -> Checked {
     let mut command = wasm::node(&["../tests/node/chromium.mjs"]);
-    passed(run::run(command.env("TRANSCRIPTS", transcripts()?).env("CHROME", chromium()?)))
+    passed(run::run(command.env("TRANSCRIPTS", transcripts()?).env("CHROME", light_chromium()?)))
 }
 
 fn for_pages() -> PathBuf {

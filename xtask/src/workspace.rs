@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
-use crate::{page, tools, wasm};
+use crate::{page, tools, wasm, web};
 
 /// Where the built workspace is.
 pub(crate) fn folder() -> PathBuf {
@@ -50,6 +50,6 @@ fn run_tests(programs: Programs, names: &[&str]) -> Result<Verdict, Failure> {
     let Some(firefox) = tools::firefox() else {
         return Ok(Verdict::Skipped("no Firefox: install the package firefox-esr, or name it in FIREFOX".into()));
     };
-    run::run(page::tests(programs, &sources(), names)?.env("FIREFOX", firefox))?;
+    run::run(page::tests(programs, &sources(), names)?.env("CHROME", web::chromium()?).env("FIREFOX", firefox))?;
     Ok(Verdict::Passed)
 }
