@@ -13,7 +13,7 @@ const OTHER_SYSTEMS: [&str; 2] = ["x86_64-pc-windows-msvc", "aarch64-apple-darwi
 /// The other features bring ring, whose build needs the C compiler of the system that it is for.
 const WITHOUT_C: &str = "sim,redb,websocket,foca,engine,policy,feed,sequencer-postgres,tracing,metrics";
 
-/// The step of `ship`. The lints see the crates with all features, and the new user's programs with the usual ones.
+/// The lints see the crates with all features, and the new user's programs with the usual ones.
 pub(crate) fn without_features() -> Result<Verdict, Failure> {
     lint("crdt-sync", "")?;
     Ok(Verdict::Passed)

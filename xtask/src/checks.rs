@@ -16,12 +16,13 @@ pub(crate) enum Scope {
     Test,
     /// What users get, and the tests that need servers.
     Ship,
-    /// What CI runs: the steps of both except the site, on the optimised wasm alone.
+    /// What CI runs: the steps of both, on the optimised wasm alone. It leaves those of [`NOT_IN_CI`] to `soak`.
     All,
 }
 
 const TEST: &[Scope] = &[Scope::Test, Scope::All];
 const SHIP: &[Scope] = &[Scope::Ship, Scope::All];
+const NOT_IN_CI: &[Scope] = &[Scope::Ship];
 const EACH: &[Scope] = &[Scope::Test, Scope::Ship, Scope::All];
 
 /// A slip in formatting shows within seconds. The wasm compiles mostly on one core, so the native build runs beside it. The static
@@ -53,11 +54,10 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
         (TEST, Step::new("lints", 240, || passed(lints::workspace())).when_idle()),
         (TEST, Step::new("lints: small", 90, lints::small).when_idle()),
-        // CI has no time for the site, so `soak` builds it, too.
-        (&[Scope::Ship], Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
-        (SHIP, Step::new("features", 60, builds::without_features).when_idle()),
-        (SHIP, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),
-        (SHIP, Step::new("other targets", 90, builds::other_targets).when_idle()),
+        (NOT_IN_CI, Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
+        (NOT_IN_CI, Step::new("features", 60, builds::without_features).when_idle()),
+        (NOT_IN_CI, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),
+        (NOT_IN_CI, Step::new("other targets", 90, builds::other_targets).when_idle()),
         (TEST, Step::new("wasm: oxlint", 5, scripts::oxlint).needs(&[WASM])),
         (SHIP, Step::new("wasm: size", 20, || passed(wasm::check_size())).needs(&[WASM])),
         (SHIP, Step::new("wasm: licences", 5, || passed(third_party::check()))),

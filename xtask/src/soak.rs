@@ -67,8 +67,12 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
     let mut tasks = vec![
         Task::fixed("storm: seeded faults", 60, &[TESTS], || storm(Runner::StormControls, |tests| tests)),
         Task::fixed("storm: upgrade", 420, &[TESTS], release::upgrade),
-        // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
+        // The floors of coverage hold from these counts on, and only for the fixed seed.
         rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
+        rust("schedules: coverage", 90, || named("binary(simulated)", &["no_schedule_breaks"]).env("SIM_RUNS", 5_000)),
+        rust("schedules: coverage of roaming", 60, || {
+            named("binary(simulated)", &["while_clients_roam"]).env("SIM_RUNS", 1_000)
+        }),
         Task::fixed("laws: small", 600, &[], move || small_laws(seed)),
         rust("laws: each history of two", 320, || each_short_history(2, 8)),
         rust("laws: each history of three", 450, || each_short_history(3, 5)),
@@ -84,6 +88,9 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
         Task::fixed("each feature alone", 600, &[], builds::each_feature),
+        Task::fixed("no features", 60, &[], builds::without_features),
+        Task::fixed("other targets", 90, &[], builds::other_targets),
+        Task::fixed("new user: dependencies", 120, &[], new_user::dependencies),
         Task::fixed(SITE, 240, &[WASM], site::build),
         Task::fixed("long tests", 700, &[TESTS], || passed(ignored(Runner::LongTests)?.verbose().run())),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),

@@ -46,7 +46,7 @@ macro_rules! law_suite {
             #[test]
             fn random_histories() {
                 $core::laws::check_plan::<$subject>($core::laws::Plan {
-                    histories: $crate::env_or("LAWS_HISTORIES", $crate::few_or_full(12, 300)),
+                    histories: $crate::env_or("LAWS_HISTORIES", $crate::few_or_full(12, 75)),
                     fresh: $crate::env_or("LAWS_FRESH", 0),
                     ..$core::laws::Plan::from_environment()
                 });
@@ -54,7 +54,7 @@ macro_rules! law_suite {
 
             #[test]
             fn every_short_history() {
-                let depth_max = $crate::env_or("LAWS_DEPTH", $crate::few_or_full(2, 5));
+                let depth_max = $crate::env_or("LAWS_DEPTH", $crate::few_or_full(2, 3));
                 let configurations_max = $crate::env_or("LAWS_CONFIGURATIONS", 300);
                 $core::laws::check_histories_up_to::<$subject>(depth_max, configurations_max);
             }

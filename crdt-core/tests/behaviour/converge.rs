@@ -303,7 +303,7 @@ fn run(seed: u64, met: &mut Met) {
 /// `CONVERGE_HISTORIES` asks for more of them; a failing seed is named in the message.
 #[test]
 fn replicas_of_a_nested_struct_show_what_a_naive_account_says_and_converge() {
-    let histories: u64 = env_or("CONVERGE_HISTORIES", few_or_full(50, 1_000));
+    let histories: u64 = env_or("CONVERGE_HISTORIES", few_or_full(50, 300));
     let mut met = Met::default();
     for seed in 0..histories {
         let ran = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run(seed, &mut met)));

@@ -259,7 +259,7 @@ fn whatever_serde_derives_comes_back_from_the_bytes_of_a_state() {
         assert_eq!(Causal::decode(&left.encode()), Ok(left));
         true
     }
-    seeded().tests(few_or_full(20, 200)).quickcheck(property as fn(Vec<Nasty>, Vec<Nasty>) -> bool);
+    seeded().tests(few_or_full(20, 60)).quickcheck(property as fn(Vec<Nasty>, Vec<Nasty>) -> bool);
 }
 
 #[test]

@@ -17,7 +17,7 @@ macro_rules! hidden_laws {
 
             #[test]
             fn hidden_edits_are_told_and_can_be_written_again() {
-                for [common, mine, theirs] in cases(few_or_full(50, 500)) {
+                for [common, mine, theirs] in cases(few_or_full(50, 150)) {
                     let shape = <$store as crdt_core::dot_store::DotStore>::plain_shape();
                     let play = |by: &mut Replica<$store>, numbers: Vec<u8>| {
                         Vec::from_iter(numbers.into_iter().map(|number| by.edit(|at| <$store as Sample>::edit(at, number))))

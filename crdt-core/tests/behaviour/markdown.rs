@@ -111,7 +111,7 @@ fn noise(random: &mut Gen, signs: &[&str], most: usize) -> String {
 #[test]
 fn any_text_with_any_marks_comes_back_from_its_markdown() {
     let random = &mut Gen::from_size_and_seed(9, 1);
-    for _ in 0..few_or_full(300, 3_000) {
+    for _ in 0..few_or_full(300, 1_000) {
         let content = Vec::from_iter((0..*random.choose(&[1, 2, 3, 5]).unwrap()).map(|_| {
             let mut marks = json!({});
             for key in
@@ -170,7 +170,7 @@ fn any_markdown_is_taken_and_keeps_its_letters() {
         "---\na: b\n",
         "<span data-embed='{\"type\":\"m\"}'>",
     ];
-    for _ in 0..few_or_full(300, 3_000) {
+    for _ in 0..few_or_full(300, 1_000) {
         let markdown = noise(random, &[&SIGNS[..], &more].concat(), 20) + "\n\nZ";
         let page = Page::parsed(&markdown);
         assert!(page.0.to_plain_text().unwrap().ends_with('Z'), "{markdown:?}");

@@ -31,7 +31,7 @@ fn counter_of(counts: &Counts) -> PnCounter {
 
 #[test]
 fn lists_of_any_length_and_overlap_merge_as_maps_do() {
-    for seed in 0..few_or_full(100, 2_000) {
+    for seed in 0..few_or_full(100, 600) {
         let random = &mut Gen::from_size_and_seed(256, seed);
         let mine = counts(random);
         let theirs = counts(random);

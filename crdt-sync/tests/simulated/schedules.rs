@@ -13,7 +13,7 @@ use crdt_test_cases::few_or_full;
 use crate::stored::{self, Stored};
 
 /// Of these, most are of a struct with something of everything.
-const RUNS: u64 = 5_000;
+const RUNS: u64 = 1_000;
 
 /// A seed from here on is one of a set alone.
 const OF_SETS: u64 = 1 << 63;

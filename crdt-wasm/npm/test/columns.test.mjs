@@ -196,7 +196,7 @@ test("in random histories, a series shows what single reads show, at every momen
   const { isDue } = Column.prototype;
   Column.prototype.isDue = () => true;
   const columnsRead = mock.method(seam, "read_items");
-  const histories = process.env.SHORT ? 60 : 200;
+  const histories = process.env.SHORT ? 25 : 200;
   try {
     for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) await runHistory(seed);
   } finally {

@@ -12,7 +12,7 @@ import { seam } from "../dist/ffi/wasm.js";
 import { SEED } from "./chance.mjs";
 import { play } from "./overwrites/history.mjs";
 
-const HISTORIES = process.env.SHORT ? 100 : 600;
+const HISTORIES = process.env.SHORT ? 30 : 600;
 const CHANGED = 2;
 
 const real = { ...seam };

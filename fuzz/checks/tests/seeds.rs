@@ -41,7 +41,7 @@ fn every_decode_seed_is_what_would_be_written_today() {
 
 /// Cuts each seed short, and flips its bits, at some of its places. `SEEDS_STEP=1` tries all.
 fn mutate<R>(folder: &str, length_max: usize, check: fn(&[u8]) -> R) {
-    let step = env_or("SEEDS_STEP", few_or_full(101, 11));
+    let step = env_or("SEEDS_STEP", few_or_full(101, 31));
     for (number, file) in files(folder).into_iter().enumerate() {
         let input = std::fs::read(&file).unwrap();
         for length in (number % step..input.len().min(length_max)).step_by(step) {

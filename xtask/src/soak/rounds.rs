@@ -33,7 +33,7 @@ const LAWS: Suite = Suite {
     variables: ["LAWS_HISTORIES", "LAWS_SEED"],
     settings: &[],
     round: [50, 999],
-    in_ci: 300,
+    in_ci: 75,
 };
 
 const SCHEDULES: Suite = Suite {
@@ -44,7 +44,7 @@ const SCHEDULES: Suite = Suite {
     variables: ["SIM_RUNS", "SIM_SEED"],
     settings: &[],
     round: [300, 4_900],
-    in_ci: 5_000,
+    in_ci: 1_000,
 };
 
 const fn schedules(
@@ -89,10 +89,10 @@ pub(super) const SUITES: [Suite; 14] = [
         round: [20, u64::MAX],
         in_ci: 400,
     },
-    Suite { round: [300, u64::MAX], ..plain("codec", CORE, &["codec::edge_states::"], ("CODEC_STATES", 1_500)) },
+    plain("codec", CORE, &["codec::edge_states::"], ("CODEC_STATES", 400)),
     SCHEDULES,
     schedules("schedules: impostors", 20, &["clients_that_claim_more"], [100, u64::MAX], 100),
-    schedules("schedules: roaming sessions", 60, &["while_clients_roam"], [100, 999], 1_000),
+    schedules("schedules: roaming sessions", 60, &["while_clients_roam"], [100, 999], 200),
     schedules("schedules: restored stores", 40, &["rolled_back::"], [300, u64::MAX], 600),
     plain("schedules: the judge of histories", "kind(lib)", &["judged_as_by_stateright"], ("LINEAR_HISTORIES", 3_000)),
     plain("members", "kind(lib)", &["members::table::tests::a_group_reunites"], ("MEMBERS_STORIES", 12)),

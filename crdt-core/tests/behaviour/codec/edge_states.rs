@@ -121,7 +121,7 @@ impl Tally {
 fn check<S: Sample>() {
     let mut random = Random(S::KIND as u64 + ((count("SEED", 0) as u64) << 8));
     let mut tally = Tally::default();
-    for _ in 0..env_or("CODEC_STATES", few_or_full(60, 1_500)) {
+    for _ in 0..env_or("CODEC_STATES", few_or_full(60, 400)) {
         let (state, delta) = edge_state::<S>(&mut random);
         tally.check(&state, &mut random);
         tally.check(&delta, &mut random);

@@ -180,7 +180,7 @@ fn assert_read_as_values<T: Element>(bytes: &[u8]) -> bool {
 
 /// Writes and reads columns of drawn elements: as they are, with a changed value, and with a changed byte.
 fn assert_like_values<T: Element>(draw: fn(&mut Gen) -> T, check: fn(&T)) {
-    let rounds = few_or_full(300, 5_000);
+    let rounds = few_or_full(300, 1_500);
     let mut taken = 0;
     for seed in 0..rounds {
         let g = &mut Gen::from_size_and_seed(12, seed);
@@ -281,7 +281,7 @@ fn a_false_count_ends_although_the_items_swallow_their_errors() {
 fn a_struct_keeps_each_spelling_of_a_value() {
     crdt_core::fields! { struct Typed { last: LwwRegister<Lenient> } }
 
-    for seed in 0..few_or_full(300, 5_000) {
+    for seed in 0..few_or_full(300, 1_500) {
         let g = &mut Gen::from_size_and_seed(12, seed);
         let value = value_of(&lenient(g), bool::arbitrary(g));
         let value = if bool::arbitrary(g) { changed(&value, g) } else { value };

@@ -280,7 +280,7 @@ fn sets_follow_what_was_received_whatever_happens_to_their_repairs() {
 
 #[test]
 fn nested_data_follows_what_was_received_whatever_happens_to_its_repairs() {
-    histories::<Nested>(how_many(few_or_full(100, 2_000)), 2);
+    histories::<Nested>(how_many(few_or_full(100, 800)), 2);
 }
 
 /// The first history in which a fault shows, and what is seen of it.

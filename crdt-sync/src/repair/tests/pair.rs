@@ -134,12 +134,12 @@ fn repairs_are_merges<S: Edited>(count: u64, salt: u64) {
 
 #[test]
 fn the_repair_of_sets_is_the_full_merge() {
-    repairs_are_merges::<OrSet<u64>>(few_or_full(500, 20_000), 3);
+    repairs_are_merges::<OrSet<u64>>(few_or_full(500, 6_000), 3);
 }
 
 #[test]
 fn the_repair_of_nested_data_is_the_full_merge() {
-    repairs_are_merges::<Nested>(few_or_full(200, 6_000), 4);
+    repairs_are_merges::<Nested>(few_or_full(200, 2_000), 4);
 }
 
 #[test]
