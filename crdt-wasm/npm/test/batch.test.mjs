@@ -152,3 +152,23 @@ test("a listener of one field gets the changes at and below it, and no batch wit
   assert.deepEqual(ofRows.heard.map(({ paths }) => paths.length), [2, 3, 1]);
   assert.throws(() => here.onChange("rows", () => {}), { code: "BAD_VALUE" });
 });
+
+test("a snapshot right after a frame has what the next edit will see", async (context) => {
+  const [reader, writer] = [0, 1].map(() => createDoc({ schema: { note: t.text() }, documentId: "a batch" }));
+  context.after(() => [reader, writer].forEach((doc) => doc.dispose()));
+  const { note } = reader.root;
+  const lengths = [];
+  const [left, right] = portPair();
+  const open = (receive) =>
+    left.open((frame) => {
+      receive(frame);
+      if (frame && reader.inside.machine.usable) lengths.push([note.snapshot().length, note.length]);
+    });
+  connect(reader, { ...left, open });
+  connect(writer, right);
+
+  await until(() => lengths.length > 0);
+  writer.root.note.insert(0, "fox");
+  await until(() => lengths.at(-1)[1] === 3);
+  assert.deepEqual(lengths.filter(([shown, real]) => shown !== real), []);
+});

@@ -163,6 +163,11 @@ export class WasmDoc {
     return this.#polling ? this.#rounds : 0;
   }
 
+  /** Whether frames have come in this turn whose changes are not told yet. */
+  get hasUntold(): boolean {
+    return this.#untold !== undefined;
+  }
+
   /** Tells what has arrived. Call it before you answer from what was read earlier. @throws as {@link check}. */
   catchUp(): void {
     this.check();
