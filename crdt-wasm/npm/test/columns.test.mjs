@@ -63,6 +63,9 @@ const WAYS = {
   "a list with checks, by snapshot": [t.list(t.struct({ ...card.fields, rank: t.lwwRegister({ check: Number.isInteger }) })), cards, (list) => list.snapshot()],
   "a list in a map": [t.map(t.list(card)), (size) => ({ a: cards(size) }), (map, size) => times(size, (nth) => readCard(map.get("a").at(nth)))],
   "a tree, from parent to child": [t.tree(card), nodes, (tree) => below(tree, "root").map((id) => readCard(tree.get(id)))],
+  "a list, by the indexes of its ids": [t.list(card), cards, (list) => list.ids().map((id) => cardOf(list.indexOf(id)))],
+  "a tree, by the places of its nodes": [t.tree(card), nodes, (tree) => below(tree, "root").map((id, nth) => tree.topOf(id) === "root" && tree.indexOf(id) === (nth % 2 ? 0 : nth / 2) && cardOf(nth))],
+  "a list, by its conflicts": [t.list(t.mvRegister()), (size) => times(size, () => [1]), (list) => [...list].map((item, nth) => !item.conflict && cardOf(nth))],
   "a set, by element": [t.orSet(), (size) => times(size, key), (set, size) => cardsIf(size, (name) => set.has(name))],
   "a map of values, by presence": [t.lwwMap(), byKey, (map, size) => cardsIf(size, (name) => map.has(name))],
   "a map of values, by key": [t.lwwMap(), byKey, (map, size) => times(size, (nth) => map.get(key(nth)))],
@@ -168,14 +171,15 @@ function readAll(shape, field, met) {
   const { kind, item, fields } = shape;
   const inner = (entry) => (met.set(JSON.stringify(entry.path), [item, entry]), readAll(item, entry, met));
   const keys = KEYS[shape.options.keys ?? "text"];
-  const node = (id) => [id, field.has(id), field.parentOf(id), inner(field.get(id)), field.children(id).map(node)];
+  const node = (id) => [id, field.has(id), field.parentOf(id), field.indexOf(id), field.topOf(id), inner(field.get(id)), field.children(id).map(node)];
 
   if (fields) return Object.keys(fields).map((name) => readAll(fields[name], field[name], met));
   if (kind === "tree") return ["root", "bin", "strays"].map((top) => field.children(top).map(node));
-  if (isList(shape)) return times(field.length, (nth) => [field.at(nth).path, inner(field.at(nth))]);
+  if (isList(shape)) return times(field.length, (nth) => [field.at(nth).path, field.indexOf(field.at(nth).id), inner(field.at(nth))]);
   if (item) return keys.map((name) => [field.has(name), inner(field.get(name))]);
   if (kind === "lwwMap") return keys.map((name) => [field.has(name), field.get(name)]);
   if (kind.endsWith("Set")) return ["x", "y", "z", 1, 2, [1]].map((element) => field.has(element));
+  if (kind === "mvRegister") return field.conflict;
   return kind === "text" ? field.toString() : field.value;
 }
 

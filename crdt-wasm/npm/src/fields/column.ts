@@ -127,10 +127,15 @@ export function readingAhead<C extends Base<unknown>>(container: C): (C & { colu
   return settled as C & { columns: Column };
 }
 
-/** Returns what a set or a map answers for a key. */
+/** Returns what a set or a map answers for a key, or the index that a list or a tree has for an id. */
 export function lookUp<V>(container: ColumnSource<V> & Base<unknown>, key: Key): V | undefined {
   const settled = readingAhead(container);
   return settled ? settled.columns.below(Question.Key).get(key, settled) : container.readKey(key);
+}
+
+/** One item that comes, goes or moves shifts the indexes of others. */
+export function forgetIndexes({ columns }: Base<unknown>): void {
+  columns?.below(Question.Key).forget();
 }
 
 /** The names of the columns that belong to no field. */

@@ -6,7 +6,7 @@ import { type Move, movedId } from "../../ffi/moves.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import { ItemData } from "../plain/assign.js";
 import type { Base } from "../base.js";
-import { Question, readingAhead } from "../column.js";
+import { forgetIndexes, lookUp, Question, readingAhead } from "../column.js";
 import { Entries } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
 import type { Item } from "../list.js";
@@ -87,11 +87,34 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** The index of a node among its siblings, or −1 if it does not exist. */
   indexOf(id: string): number {
-    return this.#placeOf(id)?.index ?? -1;
+    return this.#isId(id) ? (lookUp<number>(this, id) ?? -1) : -1;
+  }
+
+  /** @internal The index of each node. */
+  override readColumn(): [ids: string[], indexes: number[]] {
+    const [ids, parents] = this.#descendants(TOPS);
+    const counts = new Map<string, number>();
+    const indexes = parents.map((parent) => {
+      const index = counts.get(parent) ?? 0;
+      counts.set(parent, index + 1);
+      return index;
+    });
+    return [ids, indexes];
+  }
+
+  /** @internal Asks the wasm for the index of a node. */
+  readKey(id: string): number | undefined {
+    return this.#placeOf(id)?.index;
   }
 
   /** Returns whether a node is under the root, the bin or the strays, or `undefined` if the node does not exist. */
   topOf(id: string): TreeTop | undefined {
+    let row = this.#rowAhead(id);
+    if (row?.up) {
+      while (row.up) row = row.up;
+      return row.id as TreeTop;
+    }
+
     return this.has(id) ? (readParent(this.#read(TreeQuestion.Top, id)) as TreeTop) : undefined;
   }
 
@@ -246,6 +269,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     // Under the same name, a peer with another schema may have a map.
     if (typeof id !== "string" || !isId(id)) return;
     super.note(id);
+    forgetIndexes(this);
     this.#outline?.note(id);
     this.#places?.note(id);
   }
