@@ -4,6 +4,7 @@ use crate::ignored::{self, Runner};
 use crate::nextest::{Profile, Tests};
 use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::steps::{Checked, Step, Verdict, passed};
+use crate::wasm::Build;
 use crate::web::{self, BUILDS, WASM};
 use crate::{
     builds, cargo_test, counts, dist, engine, figures, lints, manual, mutants, new_user, page, scripts, site,
@@ -16,7 +17,7 @@ pub(crate) enum Scope {
     Test,
     /// What users get, and the tests that need servers.
     Ship,
-    /// What CI runs: the steps of both, on the optimised wasm alone. It leaves those of [`NOT_IN_CI`] to `soak`.
+    /// What CI runs: the steps of both, on the optimised wasm for pages. It leaves those of [`NOT_IN_CI`] to `soak`.
     All,
 }
 
@@ -28,14 +29,18 @@ const EACH: &[Scope] = &[Scope::Test, Scope::Ship, Scope::All];
 /// A slip in formatting shows within seconds. The wasm compiles mostly on one core, so the native build runs beside it. The static
 /// checks fill the time that servers and browsers leave. Those that lock the build folder start after the last run of nextest.
 pub(crate) fn steps(scope: Scope) -> Vec<Step> {
-    let is_quick = scope == Scope::Test;
+    let (build, budget) = match scope {
+        Scope::Test => (Build::Fast, 300),
+        Scope::All => (Build::ForPages, 480),
+        Scope::Ship => (Build::Shipped, 720),
+    };
     let table = [
         (TEST, Step::new("format", 15, lints::format)),
         (TEST, Step::new("manual", 1, manual::check)),
         (TEST, Step::new("packages", 5, dist::packages)),
         (TEST, Step::new("readme: figures", 1, figures::compare)),
         (TEST, Step::new("wasm: oxfmt", 20, scripts::oxfmt)),
-        (EACH, Step::new(WASM, if is_quick { 300 } else { 720 }, move || web::build(is_quick)).beside()),
+        (EACH, Step::new(WASM, budget, move || web::build(build)).beside()),
         (SHIP, Step::new("instruction counts", 240, counts::check).optional().when_idle()),
         (SHIP, Step::new("lints: tools", 120, lints::tools).when_idle()),
         (EACH, programs::tests_step()),
@@ -61,13 +66,13 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (TEST, Step::new("wasm: oxlint", 5, scripts::oxlint).needs(&[WASM])),
         (SHIP, Step::new("wasm: size", 20, || passed(wasm::check_size())).needs(&[WASM])),
         (SHIP, Step::new("wasm: licences", 5, || passed(third_party::check()))),
-        // The next step runs the same tests on the optimised builds.
-        (&[Scope::Test], Step::new("wasm: seam in Node", 20, web::seam).needs(BUILDS)),
-        (SHIP, Step::new("wasm: seam of both builds", 30, web::seam_of_both).needs(BUILDS)),
+        (TEST, Step::new("wasm: seam in Node", 20, web::seam).needs(BUILDS)),
+        (NOT_IN_CI, Step::new("wasm: seam of both builds", 30, web::seam_of_both).needs(BUILDS)),
         (SHIP, Step::new("wasm: seam in Chromium", 15, web::seam_in_chromium).needs(BUILDS)),
         (TEST, Step::new("wasm: package", 210, || web::suites(&["quick"])).needs(BUILDS)),
         (TEST, Step::new("browser", 40, || page::browser(Programs::Tested)).needs(&[PROGRAMS, WASM])),
         (SHIP, Step::new("wasm: shipped package", 150, || web::suites(&["shipped"])).needs(BUILDS)),
+        (NOT_IN_CI, Step::new("wasm: package of both builds", 60, || web::suites(&["both"])).needs(BUILDS)),
         (SHIP, Step::new("relay: both stores", 120, web::stores).needs(BUILDS)),
         (SHIP, Step::new("wasm: Firefox and WebKit", 90, web::firefox_and_webkit).needs(BUILDS)),
         (SHIP, Step::new("team workspace", 90, || workspace::browsers(Programs::Tested)).needs(BUILDS)),

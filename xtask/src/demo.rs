@@ -12,6 +12,7 @@ use std::process::{Child, Command, Stdio};
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
+use crate::wasm::Build;
 use crate::{page, setup, wasm, workspace};
 
 /// Always the same, if it is free: a browser keeps data by address.
@@ -42,7 +43,7 @@ fn serve(host: &str) -> Outcome {
     println!("Building the workspace and its server. The first time, this takes about 8 minutes of processor time.");
     std::thread::scope(|scope| {
         let server = scope.spawn(|| run::run(&mut cargo_build("workspace-server", "workspace-server")));
-        wasm::build_default_entry(true)?;
+        wasm::build_default_entry(Build::Fast)?;
         workspace::bundle()?;
         server.join().expect("building does not panic")
     })?;
@@ -113,7 +114,7 @@ impl Drop for Server {
 
 /// All tests of both pages. They leave pictures in `target/screenshots`.
 fn check() -> Outcome {
-    wasm::build(true)?;
+    wasm::build(Build::Fast)?;
     for tests in [workspace::browsers, workspace::long, page::browser, page::long] {
         if let Verdict::Skipped(missing) = tests(Programs::Build)? {
             return Err(Failure::new(missing));

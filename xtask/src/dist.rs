@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
-use crate::wasm;
+use crate::wasm::{self, Build};
 
 /// `crdt-wasm` is shipped as the npm package.
 const CRATES: [&str; 3] = ["crdt-core-derive", "crdt-core", "crdt-sync"];
@@ -35,7 +35,7 @@ fn pack_npm() -> Outcome {
         return Err(Failure::new(missing));
     }
     std::fs::create_dir_all(folder()).map_err(|error| Failure::file(&folder(), &error))?;
-    wasm::build(false)?;
+    wasm::build(Build::Shipped)?;
     let name = run::output(wasm::npm(&wasm::package()).args(["pack", "--silent", "--pack-destination"]).arg(folder()))?;
     println!("\nThe npm package is ready: npm install {}\n", folder().join(name.trim()).display());
     Ok(())
@@ -66,7 +66,7 @@ fn crates() -> Result<[PathBuf; 3], Failure> {
 }
 
 fn from_git() -> Outcome {
-    wasm::build(false)?;
+    wasm::build(Build::Shipped)?;
     let dist = run::root().join("dist");
     empty(&dist)?;
     copy_into(&wasm::package().join("dist"), &run::root())?;

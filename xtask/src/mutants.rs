@@ -14,6 +14,7 @@ use std::time::Instant;
 use crate::artifacts::Artifacts;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Verdict, seconds};
+use crate::wasm::Build;
 use crate::{programs, test, times, wasm};
 use fault::{Fault, NamedTest};
 use outcome::Color;
@@ -32,7 +33,7 @@ pub(crate) fn mutants(filters: &[String]) -> Outcome {
     }
     test::set_up()?;
     if chosen.iter().any(|fault| fault.test.is_in_node()) && !wasm::package().join("dist/index.js").exists() {
-        wasm::build(true)?;
+        wasm::build(Build::Fast)?;
     }
     let passed = times::passed();
     let tree = Tree::build(&chosen)?;

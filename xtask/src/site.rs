@@ -10,6 +10,7 @@ use std::process::Command;
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Verdict};
+use crate::wasm::Build;
 use crate::{lints, manual, setup, tools, wasm, web};
 use api::Api;
 
@@ -23,7 +24,7 @@ pub(crate) fn docs(arguments: &[String]) -> Outcome {
     setup::ensure(&[setup::NODE])?;
     setup::tool(&tools::MDBOOK)?;
     if !wasm::package().join("dist/index.d.ts").exists() {
-        web::build(true)?;
+        web::build(Build::Fast)?;
     }
     build()?;
     println!("Open {}", folder().join("site/index.html").display());

@@ -16,6 +16,7 @@ use crate::nextest::{Profile, Tests};
 use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
+use crate::wasm::Build;
 use crate::web::{self, BUILDS, WASM};
 use crate::{builds, cargo_test, engine, new_user, page, passes, release, setup, site, test, tools, wasm, workspace};
 use rounds::{CORE, Suite};
@@ -46,7 +47,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
     let mut steps = vec![
         programs::tests_step(),
         programs::programs_step(),
-        build(Step::new(WASM, 600, || web::build(false))),
+        build(Step::new(WASM, 600, || web::build(Build::Shipped))),
         build(Step::new(RELEASE, 600, release::build_last)),
         build(Step::new(FUZZER, 900, fuzz::build)),
     ];
@@ -105,7 +106,9 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
 fn other_tasks(seed: u64) -> Vec<Task> {
     vec![
         Task::fixed("mixed versions", 240, &[PROGRAMS, WASM, RELEASE], release::mixed),
-        Task::fixed("wasm: seam of the wasm for pages", 90, BUILDS, web::seam),
+        Task::fixed("wasm: seam of both builds", 90, BUILDS, web::seam_of_both),
+        // CI runs these on the wasm for pages.
+        Task::fixed("wasm: package for Node", 600, BUILDS, || web::suites(&["quick", "shipped"])),
         Task::fixed("large documents: Node and a page", 120, BUILDS, large_in_javascript),
         Task::fixed("the whole demo page", 90, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 150, BUILDS, || workspace::long(Programs::Tested)),

@@ -5,19 +5,19 @@
 use std::path::{Path, PathBuf};
 
 use crate::run::{self, Failure, Outcome, copy};
-use crate::wasm;
+use crate::wasm::{self, Build};
 
 pub(crate) const PACKAGE: &str = "crdt-wasm-textbook";
 
 /// Writes the wasm and its glue to `dist`, and the glue's declarations to the sources. The unpacker must be built.
-pub(crate) fn build(fast: bool, dist: &Path) -> Outcome {
+pub(crate) fn build(kind: Build, dist: &Path) -> Outcome {
     let glue = run::target_dir().join("wasm-glue").join("textbook");
-    let plain = compile(wasm::profile(fast), &glue)?;
+    let plain = compile(wasm::profile(kind), &glue)?;
     run::write(&dist.join("textbook/raw.js"), &run::read(&glue.join("raw.js"))?)?;
     copy(&glue.join("raw.d.ts"), &wasm::package().join("src/textbook/raw.d.ts"))?;
 
     let shipped = dist.join("textbook.wasm");
-    if fast {
+    if kind == Build::Fast {
         copy(&plain, &shipped)?;
     } else {
         wasm::optimise(&plain, &shipped)?;
@@ -25,7 +25,7 @@ pub(crate) fn build(fast: bool, dist: &Path) -> Outcome {
     }
     inline(&shipped, &dist.join("textbook/inline.js"))?;
 
-    let for_node = if fast { shipped } else { build_for_node(&glue)? };
+    let for_node = if kind == Build::Shipped { build_for_node(&glue)? } else { shipped };
     inline(&for_node, &dist.join("textbook/inline-node.js"))
 }
 

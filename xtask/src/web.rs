@@ -20,10 +20,10 @@ const SEAM_TESTS: [&str; 3] = ["parity", "hostile", "leak"];
 /// Histories that are replayed: seed and steps.
 const HISTORIES: [(u64, u64); 3] = [(1, 2_000), (2, 2_000), (3, 2_000)];
 
-pub(crate) fn build(fast: bool) -> Checked {
+pub(crate) fn build(kind: wasm::Build) -> Checked {
     match wasm::missing() {
         Some(missing) => Ok(Verdict::Skipped(missing)),
-        None => passed(wasm::build(fast)),
+        None => passed(wasm::build(kind)),
     }
 }
 

@@ -30,14 +30,14 @@ fn install() -> Outcome {
     run::copy_sources(&wasm::package().join("dist"), &installed.join("dist"))
 }
 
-/// Two browsers, a device without a network, and the terminal. An earlier step has built the package.
+/// Two browsers, and the terminal. An earlier step has built the package.
 pub(crate) fn browsers(programs: Programs) -> Result<Verdict, Failure> {
-    run_tests(programs, &["together", "offline", "terminal"])
+    run_tests(programs, &["together", "terminal"])
 }
 
-/// Two tabs, the looks, and a large workspace.
+/// A device without a network, two tabs, the looks, and a large workspace.
 pub(crate) fn long(programs: Programs) -> Result<Verdict, Failure> {
-    run_tests(programs, &["large", "looks", "tabs"])
+    run_tests(programs, &["large", "offline", "looks", "tabs"])
 }
 
 fn run_tests(programs: Programs, names: &[&str]) -> Result<Verdict, Failure> {

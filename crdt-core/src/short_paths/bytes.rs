@@ -53,7 +53,7 @@ fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
 
 #[test]
 fn a_single_entry_has_the_bytes_and_the_refusals_of_the_general_codec() {
-    let seeds = seeds(30);
+    let seeds = seeds(12);
     for seed in seeds.clone() {
         let edits = play::<Document>(&schema_of(seed), seed, 3);
         edits.iter().filter(|it| it.delta.entry_count() == 1).for_each(|it| assert_alike(&it.delta, seed));

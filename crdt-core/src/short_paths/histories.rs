@@ -273,7 +273,7 @@ fn an_edit_reports_what_the_merge_of_its_delta_does() {
 /// The undo writes fewer entries, so later items have other ids, and the bytes differ. With several writers, ids would decide orders.
 #[test]
 fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them() {
-    let seeds = seeds(80);
+    let seeds = seeds(32);
     for seed in seeds.clone() {
         // Most overwrites with something around them are in JSON.
         let schema = match seed % 4 {

@@ -34,11 +34,11 @@ tests! {
     no_operation_of_counters_grows: GCounter PnCounter BoundedCounter Counter, "needs valgrind";
     no_operation_of_registers_and_flags_grows: LwwRegister MvRegister EwFlag DwFlag, "needs valgrind";
     no_operation_of_sets_grows: GSet OrSet RwSet, "needs valgrind";
-    no_operation_of_maps_and_json_grows: OrMap, "needs valgrind";
+    no_operation_of_maps_and_json_grows: OrMap, "very slow, and needs valgrind";
     no_operation_of_other_maps_and_records_grows: LwwMap GMap Record, "needs valgrind";
     no_operation_of_texts_grows: Text, "needs valgrind";
     no_operation_of_rich_texts_grows: RichText, "very slow, and needs valgrind";
-    no_operation_of_lists_grows: List, "needs valgrind";
+    no_operation_of_lists_grows: List, "very slow, and needs valgrind";
     no_operation_of_trees_grows: Tree, "needs valgrind";
 }
 

@@ -232,7 +232,7 @@ fn rounds(count: usize, lost: Lost, seed: u64) -> u32 {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "very slow"]
 fn an_edit_reaches_all_in_about_as_many_rounds_as_the_group_has_doublings() {
     let bars = [
         (64, Lost::Nothing, 40, 6.5, 9),

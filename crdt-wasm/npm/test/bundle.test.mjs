@@ -39,7 +39,8 @@ test("a bundle for Node has the wasm for Node inside, and runs as it is", async 
   const outfile = await bundle("node", `import { createDoc, t } from "crdt-wasm"; ${USE}`, "node");
   assert.equal(run(outfile), '{"n":2,"m":{"k":["x"]}}');
   const script = readFileSync(outfile, "utf8");
-  assert.deepEqual([script.includes(forNode[2]), script.includes(packed[2])], [true, false]);
+  // Only the shipped package has a wasm of its own for Node.
+  assert.deepEqual([script.includes(forNode[2]), script.includes(packed[2])], [true, packed[2] === forNode[2]]);
 });
 
 test("the default entry unpacks to the very bytes of the wasm file", () => {

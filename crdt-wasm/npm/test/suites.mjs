@@ -8,7 +8,7 @@ const APART = ["firefox", "hosts", "install", "mixed", "stores", "webkit"];
 const SHIPPED = /^(bundle|cost|events|file|growth|instructions|leak|pack|small|upgrade|browser\/(bundlers|readme))\./;
 /** Only `long` has these. `controls` tests other tests, and `examples` installs each example. */
 const LONG = /^(controls|browser\/examples)\./;
-/** `shipped` runs these on the wasm for pages, too. */
+/** `both` runs these on the wasm for Node and on that for pages. */
 const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|removals|simulator|small|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
@@ -50,7 +50,8 @@ const onBoth = (files) => [...plain(files), ...onWasmForPages(files.filter((name
 
 const SUITES = {
   quick: () => [...plain(all.filter((name) => !SHIPPED.test(name) && !LONG.test(name))), ...TYPES],
-  shipped: () => [...plain(all.filter((name) => SHIPPED.test(name))), ...onWasmForPages(inNode.filter((name) => TWICE.test(name)))],
+  shipped: () => plain(all.filter((name) => SHIPPED.test(name))),
+  both: () => onBoth(inNode.filter((name) => TWICE.test(name))),
   long: () => [
     ...plain(all.filter((name) => LONG.test(name) || (name !== SIMULATOR && VARIES.test(readFileSync(join(here, name), "utf8"))))),
     // These compare the two builds, so they take the cases of CI. With so few, a fresh seed could miss a floor by chance.

@@ -8,6 +8,7 @@ use crate::nextest::{Profile, Tests};
 use crate::programs::{self, TESTS};
 use crate::run::{self, Outcome};
 use crate::steps::{Checked, Step, Verdict, passed, select};
+use crate::wasm::Build;
 use crate::web::{self, BUILDS, WASM};
 use crate::{builds, costs, dist, lints, test, tools};
 
@@ -16,7 +17,7 @@ pub(super) fn check(filter: &str) -> Outcome {
     let steps = vec![
         programs::tests_step(),
         programs::programs_step(),
-        Step::new(WASM, 480, || web::build(false)),
+        Step::new(WASM, 480, || web::build(Build::Shipped)),
         Step::new("wasm: other engines", 600, || passed(run::run(&mut web::runner(&["hosts"])?))).needs(BUILDS),
         Step::new("wasm: golden bytes", 600, golden_bytes).needs(&[WASM]),
         Step::new("counted costs", 1_800, costs::count_growth).needs(&[TESTS]),

@@ -77,7 +77,8 @@ test("Vite, in development", async () => {
   await server.close();
 });
 
-test("webpack", async () => {
+// Minifying takes webpack half a minute.
+test("webpack", { skip: Boolean(process.env.SHORT) }, async () => {
   const { root } = project;
   write(
     `import { createDoc, init, t } from "crdt-wasm/slim";

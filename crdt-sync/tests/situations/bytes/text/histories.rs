@@ -58,7 +58,7 @@ fn no_edit_of_a_text_is_lost_or_comes_back_when_links_break_and_replicas_crash()
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "very slow"]
 fn no_edit_of_a_list_is_lost_or_comes_back_when_links_break_and_replicas_crash() {
     histories::<List<Counter>>(|list: &mut Edit<'_, List<Counter>>, chance| {
         for _ in 0..=[0, 0, 5, 60][chance.below(4)] {
