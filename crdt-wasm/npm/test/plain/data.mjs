@@ -3,8 +3,8 @@ import { t } from "crdt-wasm";
 
 import { chance } from "../chance.mjs";
 
-/** `count` weighs the test against others. A long run tries that many seeds, and a short one an eighth. */
-export const seeds = (count) => Array.from({ length: Number(process.env.PLAIN_SEEDS ?? (process.env.SHORT ? Math.ceil(count / 8) : count)) }, (_, nth) => nth + 1);
+/** `count` weighs the test against others. A long run tries that many seeds, and a short one a quarter. */
+export const seeds = (count) => Array.from({ length: Number(process.env.PLAIN_SEEDS ?? (process.env.SHORT ? Math.ceil(count / 4) : count)) }, (_, nth) => nth + 1);
 export const mapValues = (object, map) => Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value, key)]));
 const partsOf = (shape) => (typeof shape === "string" ? [shape] : Object.entries(shape)[0]);
 
