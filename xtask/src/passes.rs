@@ -15,7 +15,7 @@ const FOR_LIBRARIES: &[&str] =
     &["-Cno-prepopulate-passes", "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)),globaldce"];
 
 /// Level 0 selects instructions quickly, but would inline as much as level 2. Inlining only what makes no code longer saves
-/// over a third of the build, and the tests run as fast.
+/// a third of the build, which is more than the slower runs cost.
 const FOR_TESTS: &[&str] = &[
     "-Copt-level=0",
     "-Cno-prepopulate-passes",

@@ -77,7 +77,7 @@ pub(crate) fn chromium() -> Option<PathBuf> {
     browser("CHROME", &["chromium", "chromium-browser", "google-chrome"])
 }
 
-/// Chromium's headless shell, if it is there. It draws no window of its own, so a test takes half the processor time.
+/// Chromium's headless shell, if it is there. It has no toolbar to draw, and takes about half the processor time.
 pub(crate) fn light_chromium() -> Option<PathBuf> {
     browser("CHROME", &["chromium-headless-shell"]).or_else(chromium)
 }

@@ -133,7 +133,7 @@ export function lookUp<V>(container: ColumnSource<V> & Base<unknown>, key: Key):
   return settled ? settled.columns.below(Question.Key).get(key, settled) : container.readKey(key);
 }
 
-/** One item that comes, goes or moves shifts the indexes of others. */
+/** Drops the cached indexes of a list or a tree, because a change of one item may shift all others. */
 export function forgetIndexes({ columns }: Base<unknown>): void {
   columns?.below(Question.Key).forget();
 }
