@@ -112,7 +112,7 @@ fn stored_bytes_that_are_cut_or_have_a_bit_flipped_cause_no_panic() {
     ];
     for (bytes, accepts) in decoders {
         assert!(accepts(&bytes));
-        let places = (0..bytes.len()).step_by(if bytes.len() > 1_000 { few_or_full(23, 5) } else { 1 });
+        let places = (0..bytes.len()).step_by(if bytes.len() > 1_000 { few_or_full(23, 1) } else { 1 });
         let mut refused = 0;
         for at in places.clone() {
             let flipped = [&bytes[..at], &[bytes[at] ^ 1 << (at % 8)], &bytes[at + 1..]].concat();
