@@ -13,6 +13,8 @@ use super::Edit;
 use crate::EditError;
 use crate::clock::dot::{Dot, DotRun};
 use crate::codec::{DEPTH_MAX, Ids};
+use crate::collections::nested::Nested as _;
+use crate::collections::small::Sort as _;
 use crate::state::indexed::Indexed;
 use crate::state::patch::UNFIT;
 use crate::state::rows::{Fill, RowReader, Rows, Times};
@@ -48,7 +50,8 @@ impl<S: DotStore> Edit<'_, S> {
         let no_ids = Ids::default();
         let mut reader = RowReader::new(&fill, &no_ids);
         reader.stop_after_one_entry();
-        let way = entries_of::<S>(&mut reader, None).entries.entry(fill.dots.first()).ok_or(UNFIT)?;
+        let built = entries_of::<S>(&mut reader, None);
+        let (_, way) = built.entries().next().filter(|(dot, _)| *dot == fill.dots.first()).ok_or(UNFIT)?;
 
         self.add_fill(&fill, way)?;
         Ok(Some(fill.dots.first()))
@@ -74,10 +77,10 @@ impl<S: DotStore> Edit<'_, S> {
     #[cold]
     fn put_one_by_one(&mut self, fill: &Fill, way: &S::Entry) -> Result<(), EditError> {
         let no_ids = Ids::default();
-        let RowEntries { entries, fits } = entries_of::<S>(&mut RowReader::new(fill, &no_ids), Some(way));
-        fits.ok_or(UNFIT)?;
+        let built = entries_of::<S>(&mut RowReader::new(fill, &no_ids), Some(way));
+        built.fits.ok_or(UNFIT)?;
 
-        for (dot, entry) in entries.entries() {
+        for (dot, entry) in built.entries() {
             // The entries name each other by their dots, so each must get the one that it was built with.
             if self.next_dot(1) != Some(dot) {
                 self.refuse(EditError::Exhausted);
@@ -91,17 +94,27 @@ impl<S: DotStore> Edit<'_, S> {
 
 /// The entries that were built from rows.
 struct RowEntries<S: DotStore> {
-    entries: Indexed<S>,
+    store: S,
+    /// Ascending by dot.
+    places: Vec<(DotRun, S::Place)>,
     /// The answer of [`DotStore::add_row`]. It is `None` if the rows were meant for another type.
     fits: Option<()>,
 }
 
+impl<S: DotStore> RowEntries<S> {
+    /// Copies the entries out, ascending by dot.
+    fn entries(&self) -> impl Iterator<Item = (Dot, S::Entry)> {
+        self.places.iter().through(|(dots, place)| dots.iter().map(|dot| (dot, self.store.entry(dot, place))))
+    }
+}
+
 /// Builds a store of its own from rows. `first` is the entry of their first dot, if that is known.
 fn entries_of<S: DotStore>(reader: &mut RowReader<'_>, first: Option<&S::Entry>) -> RowEntries<S> {
-    let mut entries = Indexed::<S>::with_seed(0);
-    let Indexed { store, live } = &mut entries;
-    let fits = store.add_row(reader, first, &mut |dots, place| _ = live.insert_run(dots, place));
-    RowEntries { entries, fits }
+    let mut store = S::with_seed(0);
+    let mut places = Vec::new();
+    let fits = store.add_row(reader, first, &mut |dots, place| places.push((dots, place)));
+    places.order_by_key(|(dots, _)| dots.first().counter());
+    RowEntries { store, places, fits }
 }
 
 /// Implements [`DotStore::add_row`] for a store that has the entries of another type, `Like`. Builds the rows as that
@@ -111,11 +124,11 @@ pub(crate) fn add_row_like<Like: DotStore, S: DotStore<Entry = Like::Entry>>(
     row: &mut RowReader<'_>,
     visit: &mut dyn FnMut(DotRun, S::Place),
 ) -> Option<()> {
-    let RowEntries { entries, fits } = entries_of::<Like>(row, None);
-    for (dot, entry) in entries.entries() {
+    let built = entries_of::<Like>(row, None);
+    for (dot, entry) in built.entries() {
         visit(dot.into(), store.graft(dot, entry));
     }
-    fits
+    built.fits
 }
 
 /// Returns how many nested stores contain an entry, from `S` down to the innermost one.
