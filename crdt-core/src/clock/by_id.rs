@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use hashbrown::HashTable;
 
 use crate::ReplicaId;
+use crate::collections::hash::add_position;
 use crate::collections::small::SmallVec;
 use crate::collections::small::vec::OneOrMore;
 use crate::collections::sort::Sort as _;
@@ -43,9 +44,8 @@ impl Index {
     #[inline(never)]
     fn extend_to(&mut self, len: usize, id_at: &dyn Fn(usize) -> ReplicaId) {
         let Self { table, key } = self;
-        let hash_at = |&at: &u32| hash(id_at(at as usize), *key);
         for at in table.len() as u32..len as u32 {
-            table.insert_unique(hash_at(&at), at, hash_at);
+            add_position(table, at, &|at| hash(id_at(at as usize), *key));
         }
     }
 

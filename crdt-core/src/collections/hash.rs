@@ -3,6 +3,7 @@
 use core::hash::{BuildHasher, Hash, Hasher};
 
 use foldhash::fast::FixedState;
+use hashbrown::HashTable;
 
 /// The hash of a key. Only who knows the seed can choose keys that collide.
 ///
@@ -13,6 +14,14 @@ pub fn of<Q: Hash + ?Sized>(seed: u64, key: &Q) -> u64 {
     let mut words = Words(seed);
     key.hash(&mut words);
     words.0
+}
+
+/// Adds a position to a table that lacks it. `hash_at` hashes the key that lies at a position.
+///
+/// All tables of positions share this function, and with it the code that makes a table grow.
+#[inline]
+pub(crate) fn add_position(table: &mut HashTable<u32>, at: u32, hash_at: &dyn Fn(u32) -> u64) {
+    table.insert_unique(hash_at(at), at, |at| hash_at(*at));
 }
 
 struct Words(u64);

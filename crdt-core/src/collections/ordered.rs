@@ -267,39 +267,34 @@ impl<T> Ordered<T> {
         }
     }
 
-    /// Does the work of `insert` if there are items already. A full chunk is split in half, unless the item goes to one
-    /// of its ends.
+    /// Does the work of `insert` if there are items already.
     #[inline(never)]
-    fn insert_among_others(&mut self, at: At, item: T) {
-        let chunk = self.chunk_mut(at.chunk);
-        if chunk.len() < Self::FULL {
-            return chunk.insert(at.item, item);
+    fn insert_among_others(&mut self, mut at: At, item: T) {
+        let mut chunk = self.chunk_mut(at.chunk);
+        if chunk.len() == Self::FULL {
+            at = self.make_room(at);
+            chunk = self.chunk_mut(at.chunk);
         }
-        // Only the last chunk has a place behind its last item.
-        if at.item == Self::FULL {
-            return self.push(item);
+        chunk.insert(at.item, item);
+    }
+
+    /// Makes room at a place in a full chunk, and returns where the new item has to go.
+    ///
+    /// The chunk is split in half, unless the place is one of its ends. So a series of items fills whole chunks, whether
+    /// it ascends or descends.
+    #[cold]
+    #[inline(never)]
+    fn make_room(&mut self, at: At) -> At {
+        if let Some(last) = self.previous(at).filter(|last| at.item == 0 && last.item + 1 < Self::FULL) {
+            return At { item: last.item + 1, ..last };
         }
 
-        // An item before a full chunk joins the previous chunk, or else begins a new one. So a series of such items
-        // fills whole chunks, whether it ascends or descends.
-        if at.item == 0 && at.chunk > 0 && self.chunk(at.chunk - 1).len() < Self::FULL {
-            return self.chunk_mut(at.chunk - 1).push(item);
-        }
-
+        let cut = if at.item == 0 || at.item == Self::FULL { at.item } else { Self::FULL / 2 };
         let chunk = self.chunk_mut(at.chunk);
-        let mut earlier = Chunk::new();
-        if at.item == 0 {
-            earlier.push(item);
-        } else {
-            let middle = Self::FULL / 2;
-            earlier.extend(chunk.drain(..middle));
-            if at.item <= middle {
-                earlier.insert(at.item, item);
-            } else {
-                chunk.insert(at.item - middle, item);
-            }
-        }
+        let later = chunk.split_off(cut);
+        let earlier = core::mem::replace(chunk, later);
         self.before.get_or_insert_default().insert(at.chunk, earlier);
+        if at.item <= cut && cut < Self::FULL { at } else { At { chunk: at.chunk + 1, item: at.item - cut } }
     }
 
     /// Takes out the item at a place.

@@ -91,9 +91,9 @@ pub(crate) struct Roster {
     changes: Vec<Retirement>,
     /// The number of the last one.
     newest: u64,
-    /// Those of them of which not every active replica is known to have all dots.
-    unsettled: BTreeMap<ReplicaId, u64>,
-    /// Those of these that may be complete by now.
+    /// The dots of those retired replicas of which not every active replica is known to have all dots.
+    unsettled: DotSet,
+    /// The retirements that may be complete by now.
     may_settle: Vec<ReplicaId>,
     stable: DotSet,
     /// What is durable here and not stable. None if that has to be found by a look at all writers.
@@ -437,7 +437,7 @@ impl Roster {
         // A retirement is complete once all dots of that replica are stable.
         if !self.unsettled.is_empty() {
             let writers = newly_stable.runs().map(|(writer, ..)| writer);
-            self.may_settle.extend(writers.filter(|writer| self.unsettled.contains_key(writer)));
+            self.may_settle.extend(writers.filter(|writer| self.unsettled.last(*writer) > 0));
         }
         self.stable.union_with(&newly_stable)
     }
@@ -534,6 +534,7 @@ impl Roster {
         self.retired_hash = self.retired_hash.wrapping_sub(before).wrapping_add(row_hash(replica, last));
         if last > 0 {
             Arc::make_mut(&mut self.retired_dots).insert_run(replica, 1, last);
+            self.unsettled.insert_run(replica, 1, last);
         }
 
         self.retired.insert(replica, last);
@@ -547,7 +548,6 @@ impl Roster {
             self.forget_changes();
         }
 
-        self.unsettled.insert(replica, last);
         self.may_settle.push(replica);
         true
     }
@@ -585,9 +585,12 @@ impl Roster {
     pub(crate) fn settle(&mut self) -> Vec<ReplicaId> {
         let mut settled = Vec::new();
         for replica in core::mem::take(&mut self.may_settle) {
-            let is_complete = |last: &u64| *last == 0 || Own { replica, first: 1, last: *last }.is_within(&self.stable);
-            if self.unsettled.get(&replica).is_some_and(is_complete) {
-                self.unsettled.remove(&replica);
+            let dots = Own { replica, first: 1, last: self.unsettled.last(replica) };
+            if dots.last > 0 && dots.is_within(&self.stable) {
+                self.unsettled.subtract(&dots.to_dot_set());
+                settled.push(replica);
+            } else if self.retired.get(&replica) == Some(&0) {
+                // It has never written.
                 settled.push(replica);
             }
         }

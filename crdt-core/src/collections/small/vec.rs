@@ -102,6 +102,10 @@ impl<T, const N: usize> OneOrMore<T, N> {
         self.spill().append(other.spill());
     }
 
+    pub fn split_off(&mut self, at: usize) -> Self {
+        More(self.spill().split_off(at))
+    }
+
     pub fn drain(&mut self, range: impl RangeBounds<usize>) -> vec::Drain<'_, T> {
         self.spill().drain(range)
     }

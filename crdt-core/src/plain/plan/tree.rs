@@ -16,7 +16,6 @@
 //!
 //! Nothing here is recursive, as a tree may be deeper than the stack.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -29,6 +28,7 @@ use crate::clock::dot::Dot;
 use crate::clock::dot_set::DotSet;
 use crate::collections::align::{Index, rising};
 use crate::collections::nested::Nested as _;
+use crate::collections::ordered::{At, Ordered};
 use crate::data::parent::{Parent, TOPS};
 use crate::data::snapshot::{ABSENT, parse_id};
 use crate::plain::PlainErrorKind::BadValue;
@@ -163,19 +163,31 @@ pub(super) fn compare_with_base<'d>(now: View<'_>, nodes: &[(Dot, View<'_>)], ba
 /// The stored tree with the moves and creations that are planned so far.
 struct Draft<'a> {
     tree: &'a DocumentTree,
-    /// The new parent of each node that was moved or created.
-    parents: BTreeMap<Dot, Parent>,
+    /// Each node that was moved or created, with its new parent. The plan does that once for a node.
+    parents: Ordered<(Dot, Parent)>,
 }
 
 impl Draft<'_> {
+    fn set_parent(&mut self, node: Dot, parent: Parent) {
+        self.parents.insert(self.place_of(node), (node, parent));
+    }
+
+    fn place_of(&self, node: Dot) -> At {
+        self.parents.find(|(other, _)| *other < node)
+    }
+
+    fn new_parent(&self, node: Dot) -> Option<Parent> {
+        self.parents.get(self.place_of(node)).filter(|(other, _)| *other == node).map(|(_, parent)| *parent)
+    }
+
     /// Returns the parent that a node will have, or `None` if there is no such node.
     fn parent(&self, node: Dot) -> Option<Parent> {
-        self.parents.get(&node).copied().or_else(|| self.tree.parent(node))
+        self.new_parent(node).or_else(|| self.tree.parent(node))
     }
 
     /// Returns the stored children of a parent that the plan has not moved so far.
     fn unmoved_children(&self, parent: Parent) -> Vec<Dot> {
-        self.tree.children(parent).filter(|child| !self.parents.contains_key(child)).collect()
+        self.tree.children(parent).filter(|child| self.new_parent(*child).is_none()).collect()
     }
 
     /// Returns true if `parent` is `node` or lies below it, so that moving `node` there would make a cycle.
@@ -255,7 +267,7 @@ impl Planner {
 
         // Parents come before their children, so a new parent has its id when they need it. Removals come last, when
         // the nodes that stay have left the removed subtrees.
-        let mut draft = Draft { tree, parents: BTreeMap::new() };
+        let mut draft = Draft { tree, parents: Ordered::default() };
         for parent_index in 0..next_nodes.len() {
             self.arrange_children(&versions, &mut next_nodes, parent_index, &mut draft)?;
         }
@@ -360,7 +372,7 @@ impl Planner {
                     };
                     self.insert(now, parent, index, data.unwrap_or(&ABSENT)).map(|id| {
                         next_nodes[child].id = Some(Parent::Node(id));
-                        draft.parents.insert(id, parent);
+                        draft.set_parent(id, parent);
                     })
                 }
 
@@ -377,7 +389,7 @@ impl Planner {
                             positions.take_out(stored_index);
                         }
                         self.push(now, Op::Move(id, parent, positions.put_next()))?;
-                        draft.parents.insert(id, parent);
+                        draft.set_parent(id, parent);
                     } else if let Some(stored_index) = stored_indexes[nth] {
                         positions.keep(stored_index);
                     }

@@ -233,9 +233,8 @@ impl<S: DotStore> Reporter<S> {
         }
 
         // Index the places that were added since the last search.
-        let hash = |at: &u32| hash::of(*seed, &places[*at as usize].path[..]);
         for at in table.len() as u32..places.len() as u32 {
-            table.insert_unique(hash(&at), at, hash);
+            hash::add_position(table, at, &|at| hash::of(*seed, &places[at as usize].path[..]));
         }
         table.find(hash::of(*seed, path), is_match).map(|at| *at as usize)
     }

@@ -4,12 +4,11 @@
 //! dots. No other edit writes a zero. The label is made from the dot of the first original, so whoever restores an increment gives
 //! it the same one. Copies with equal labels and amounts count once. To a release without this rule, a copy adds up to its amount.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Counter;
-use crate::ReplicaId;
 use crate::clock::dot::{Dot, DotRun};
+use crate::collections::ordered::Ordered;
 use crate::state::query::{Identity, Query, Undoing};
 use crate::state::store::DotStore as _;
 
@@ -18,12 +17,12 @@ pub(super) const LABEL_LEN: u64 = 3;
 
 /// The label, the amount and the first dot of each copy.
 #[derive(Clone, Default)]
-pub(super) struct Copies(BTreeSet<(i64, i64, Dot)>);
+pub(super) struct Copies(Ordered<(i64, i64, Dot)>);
 
 impl Copies {
     /// The amounts and first dots of the copies with a label, from an amount on.
     fn labelled(&self, label: i64, amount: i64) -> impl Iterator<Item = (i64, Dot)> {
-        let from = self.0.range((label, amount, Dot::known(ReplicaId::from_u128(0), 1))..);
+        let from = self.0.iter_from(self.0.find(|copy| (copy.0, copy.1) < (label, amount)));
         from.map_while(move |copy| (copy.0 == label).then_some((copy.1, copy.2)))
     }
 
@@ -70,12 +69,14 @@ impl Counter {
     pub(super) fn note_copies(&mut self, dots: DotRun, are_there: bool) {
         for copy @ (label, amount, _) in self.copies_among(dots) {
             let copies = self.copies.get_or_insert_default();
-            copies.0.remove(&copy);
+            if let Ok(at) = copies.0.search(copy) {
+                copies.0.remove(at);
+            }
             if copies.labelled(label, amount).next().is_some_and(|twin| twin.0 == amount) {
                 self.value += if are_there { -i128::from(amount) } else { amount.into() };
             }
-            if are_there {
-                copies.0.insert(copy);
+            if are_there && let Err(at) = copies.0.search(copy) {
+                copies.0.insert(at, copy);
             }
         }
     }
@@ -131,6 +132,7 @@ impl Counter {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ReplicaId;
 
     #[test]
     fn labels_are_part_of_the_format() {

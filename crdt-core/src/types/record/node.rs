@@ -37,13 +37,31 @@ macro_rules! nodes {
         }
 
         /// An entry of a [`Node`].
-        #[derive(Clone, PartialEq, Debug)]
+        #[derive(Debug)]
         #[non_exhaustive]
         pub enum NodeEntry {
             $(
                 #[doc = concat!("An entry of a [`", stringify!($kind), "`](crate::codec::Kind::", stringify!($kind), ")")]
                 $kind(<$store as DotStore>::Entry),
             )+
+        }
+
+        // Derived methods are marked as inline, so each crate would compile these large ones anew.
+        impl Clone for NodeEntry {
+            fn clone(&self) -> Self {
+                match self {
+                    $(Self::$kind(entry) => Self::$kind(Clone::clone(entry)),)+
+                }
+            }
+        }
+
+        impl PartialEq for NodeEntry {
+            fn eq(&self, other: &Self) -> bool {
+                match (self, other) {
+                    $((Self::$kind(mine), Self::$kind(theirs)) => mine == theirs,)+
+                    _ => false,
+                }
+            }
         }
 
         /// The place of an entry in a [`Node`].

@@ -12,6 +12,7 @@ use super::rope::Span;
 use crate::ReplicaId;
 use crate::clock::by_id;
 use crate::clock::dot::Dot;
+use crate::collections::hash::add_position;
 use crate::collections::small::SmallVec;
 
 /// The handle of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
@@ -78,8 +79,7 @@ impl Landmarks {
         }
         let at = self.all.len() as u32;
         self.all.push(landmark);
-        let hash_of = |at: &u32| self.all[*at as usize].theirs.address_hash();
-        self.table.insert_unique(hash_of(&at), at, hash_of);
+        add_position(&mut self.table, at, &|at| self.all[at as usize].theirs.address_hash());
     }
 
     /// Estimates the memory of the landmarks. It includes the struct itself, which is boxed.
@@ -336,11 +336,10 @@ impl Order {
 
         // A child with the very next handle is found without the table.
         if handle != above + 1 {
-            let hash_of = |handle: &u32| {
-                let node = &nodes[*handle as usize];
+            add_position(table, handle, &|handle| {
+                let node = &nodes[handle as usize];
                 node.branch.as_ref().map_or(0, |branch| hash(*seed, node.above, branch))
-            };
-            table.insert_unique(hash_of(&handle), handle, hash_of);
+            });
         }
         handle
     }

@@ -375,8 +375,7 @@ impl<S: Model> Message<S> {
             PUSH => {
                 let count = bounded(from.count(5)?, "push_records_max", limits.push_records_max)?;
                 let mut before = Before::default();
-                let record = |_| Record::read(data, &mut before, limits, from).map(Arc::new);
-                Self::Push((0..count).map(record).collect::<Result<Vec<_>, _>>()?)
+                Self::Push(read_many(count, || Record::read(data, &mut before, limits, from).map(Arc::new))?)
             }
             HAVE => Self::Have(from.dot_set()?),
             4 => {
@@ -387,7 +386,7 @@ impl<S: Model> Message<S> {
             5 => Self::NotInLog(from.dot_set()?),
             6 | 7 => {
                 let count = bounded(from.count(1)?, "set_replicas_max", limits.set_replicas_max)?;
-                let writers = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
+                let writers = read_replicas(count, from)?;
                 if kind == 6 { Self::Prune(writers) } else { Self::Graft(writers) }
             }
             8 => Self::Hello(Hello::read(from)?),
@@ -422,13 +421,11 @@ impl<S: Model> Message<S> {
             OVER_QUOTA => Self::OverQuota(OverQuota { bytes: from.varint()?, bytes_max: from.varint()? }),
             KNOWN => {
                 let count = bounded(from.count(2)?, "roster_max", limits.roster_max)?;
-                let row = |_| Ok((from.replica()?, from.dot_set()?));
-                Self::Known((0..count).map(row).collect::<Result<_, DecodeError>>()?)
+                Self::Known(read_many::<_, DecodeError>(count, || Ok((from.replica()?, from.dot_set()?)))?)
             }
             19 => {
                 let count = bounded(from.count(2)?, "set_replicas_max", limits.set_replicas_max)?;
-                let row = |_| Ok((from.replica()?, read_last(from)?));
-                Self::Retirements((0..count).map(row).collect::<Result<_, DecodeError>>()?)
+                Self::Retirements(read_many::<_, DecodeError>(count, || Ok((from.replica()?, read_last(from)?)))?)
             }
             20 | 21 => {
                 let bytes = from.bytes()?;
@@ -554,7 +551,7 @@ impl Ask {
             if has_voters { Some(u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes"))) } else { None };
         let count = if has_pass_to { reject_default(from.count(1)?, 0, from)? } else { 0 };
         bounded(count, "voters", Voters::COUNT_MAX)?;
-        let pass_to = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
+        let pass_to = read_replicas(count, from)?;
         Ok(Self { call, voters, within_ms, need, tell, slot, pass_to })
     }
 }
@@ -759,4 +756,17 @@ fn read_cells(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Cell>, Fram
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }
     Ok(cells)
+}
+
+/// Reads so many items in turn. Collecting results would take far more code for each caller.
+fn read_many<T, E>(count: usize, mut read: impl FnMut() -> Result<T, E>) -> Result<Vec<T>, E> {
+    let mut items = Vec::new();
+    for _ in 0..count {
+        items.push(read()?);
+    }
+    Ok(items)
+}
+
+fn read_replicas(count: usize, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, DecodeError> {
+    read_many(count, || from.replica())
 }

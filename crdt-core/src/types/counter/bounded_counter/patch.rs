@@ -7,6 +7,7 @@
 
 use super::{BoundedCounter, Part, Rights, Total, Totals};
 use crate::clock::dot::Dot;
+use crate::collections::nested::Nested as _;
 use crate::collections::small::SmallVec;
 use crate::state::query::Undoing;
 use crate::{EditError, ReplicaId};
@@ -43,7 +44,7 @@ impl BoundedCounter {
         }
 
         // With few transfers, the new row repeats all of them, and replaces all old rows.
-        if self.totals.each_of(me).flat_map(Rights::transfers).nth(REPEATED_TRANSFERS_MAX).is_none() {
+        if self.totals.each_of(me).through(Rights::transfers).nth(REPEATED_TRANSFERS_MAX).is_none() {
             row.join(&self.totals.of(me));
             return Some(self.totals.dots_of(me));
         }
