@@ -113,6 +113,11 @@ pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8], id: f64) -> Vec<u8>
         while !from.left().is_empty() {
             known.push(read_migration(&mut from)?);
         }
+
+        // Most often, the bytes of a version need not be decoded for this.
+        if id.is_nan() && !Migration::may_lack_fields(doc.replica.state(), &known) {
+            return Ok(());
+        }
         Source::of(doc, id, version)?.lend(archive, &mut |version| {
             for path in &Migration::fields_lacked(version, doc.replica.state(), &shape, &known) {
                 out.path(path);

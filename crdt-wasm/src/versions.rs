@@ -77,38 +77,34 @@ fn retention(limits: &[u8]) -> Result<Retention, Code> {
     Ok(keep)
 }
 
-/// Loads a stored archive. No bytes are one without versions.
+/// Loads a stored archive.
 #[wasm_bindgen]
 pub fn archive_load(doc: u32, stored: &[u8]) -> Vec<u8> {
     with_archive(doc, &mut |doc, archive, _| {
         // The old one goes first, so that memory need not hold both.
         *archive = Archive::new();
-        if !stored.is_empty() {
-            *archive = Archive::decode_within(stored, doc.limits(stored))?;
-        }
+        *archive = doc.decode_archive(stored)?;
         Ok(())
     })
 }
 
-/// Saves the present state as a version, or else the newest version of the encoded archive `other`.
+/// Saves the present state as a version.
+///
+/// If `is_moved` is 1, it instead saves the newest version of the loaded archive into the `stored` one, which is then
+/// the loaded one.
 #[wasm_bindgen]
-pub fn archive_save(doc: u32, other: &[u8], name: &[u8], limits: &[u8], wall: f64) -> Vec<u8> {
+pub fn archive_save(doc: u32, stored: &[u8], name: &[u8], limits: &[u8], wall: f64, is_moved: u32) -> Vec<u8> {
     with_archive(doc, &mut |doc, archive, out| {
         let name = if let Value::Text(name) = convert::value(name)? { Some(name) } else { None };
         let keep = retention(limits)?;
-        let mut saved = None;
-        if other.is_empty() {
-            saved = archive.save_followed(doc.replica.state(), name.as_deref(), wall as u64, keep).ok();
+        let saved = if is_moved == 1 {
+            let mut other = core::mem::replace(archive, doc.decode_archive(stored)?);
+            archive.save_newest_of(&mut other, name.as_deref(), wall as u64, keep)
         } else {
-            let mut other = Archive::decode_within(other, doc.limits(other))?;
-            archive.unfollow();
-            other.lend(other.versions().last().ok_or(Code::BadBytes)?.id, &mut |state| {
-                saved = archive.save_followed(state, name.as_deref(), wall as u64, keep).ok();
-            });
-            archive.unfollow();
-        }
+            archive.save_followed(doc.replica.state(), name.as_deref(), wall as u64, keep).ok().map(|(_, bytes)| bytes)
+        };
 
-        out.bytes(&saved.ok_or(Code::TooLarge)?.1);
+        out.bytes(&saved.ok_or(Code::TooLarge)?);
         doc.write_versions(archive, out);
         Ok(())
     })
@@ -284,6 +280,11 @@ impl Doc {
     /// Decodes a state, such as a saved version, within limits that follow from its length.
     pub(crate) fn decode(&self, state: &[u8]) -> Result<Causal<Document>, Code> {
         Ok(Causal::decode_within(state, self.limits(state))?)
+    }
+
+    /// No bytes are an archive without versions.
+    fn decode_archive(&self, stored: &[u8]) -> Result<Archive<Document>, Code> {
+        Ok(if stored.is_empty() { Archive::new() } else { Archive::decode_within(stored, self.limits(stored))? })
     }
 
     pub(crate) fn authors(&self) -> Authors<Value> {

@@ -204,6 +204,13 @@ impl LackedFields {
 }
 
 impl Migration {
+    /// Returns whether [`fields_lacked`](Self::fields_lacked) could find any field, in whatever version.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_lack_fields<S: DotStore>(present: &Causal<S>, except: &[Self]) -> bool {
+        !filled_fields(&present.held, &|migration| !except.contains(&migration)).is_empty()
+    }
+
     /// Returns the fields of a shape that are empty in a version only because it is older than a migration. The
     /// migrations in `except` do not count.
     #[doc(hidden)]

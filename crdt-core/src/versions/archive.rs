@@ -137,7 +137,7 @@ impl<S: DotStore> Archive<S> {
     /// Like [`save`](Self::save), and also returns the encoded archive. After an error, the archive must be dropped.
     ///
     /// The archive *follows* this state: it remembers which entries it has compared, and so costs one encoding and what
-    /// differs. Call [`unfollow`](Self::unfollow) before you pass another state, even a clone.
+    /// differs. Never pass it another state, not even a clone.
     ///
     /// # Errors
     /// As [`save`](Self::save).
@@ -177,9 +177,35 @@ impl<S: DotStore> Archive<S> {
         }
     }
 
-    /// Forgets what it knows of the [followed](Self::save_followed) state.
+    /// Like [`save_followed`](Self::save_followed), for the newest version of `other`. It then follows the state that
+    /// `other` follows. Returns `None` if there is no such version, or it does not fit.
     #[doc(hidden)]
-    pub fn unfollow(&mut self) {
+    pub fn save_newest_of(
+        &mut self,
+        other: &mut Self,
+        name: Option<&str>,
+        now_ms: u64,
+        keep: Retention,
+    ) -> Option<Vec<u8>> {
+        let Pool { versions, agreed, rewrites, .. } = other.pools.last()?;
+        let newest = versions.last()?;
+        let unchanged = agreed.intersection(&newest.summary.live);
+        let rewrites = *rewrites;
+
+        let mut saved = None;
+        self.unfollow();
+        other.lend(newest.id, &mut |state| saved = self.save_followed(state, name, now_ms, keep).ok());
+
+        // The pools were compared with the version. That holds for the followed state where the two agree.
+        for pool in &mut self.pools {
+            pool.agreed = pool.agreed.intersection(&unchanged);
+            pool.rewrites = rewrites;
+        }
+        saved.map(|(_, bytes)| bytes)
+    }
+
+    /// Forgets what it knows of the [followed](Self::save_followed) state.
+    fn unfollow(&mut self) {
         for pool in &mut self.pools {
             pool.agreed = DotSet::new();
         }
@@ -249,7 +275,8 @@ impl<S: DotStore> Archive<S> {
         // A pool has one entry for each dot. So start a new one if the state has another entry under one of its dots,
         // which happens when edits were reissued.
         if self.pools.last_mut().is_none_or(|pool| !pool.clashes(state).is_empty()) {
-            self.pools.push(Pool { rewrites: state.rewrites, ..Pool::of(Causal::with_seed(state.hash_seed())) });
+            let entries = Causal { held: state.held.clone(), seen: state.live(), rewrites: 0 };
+            self.pools.push(Pool { agreed: state.live(), rewrites: state.rewrites, ..Pool::of(entries) });
         }
 
         let Pool { entries, versions, agreed, .. } = self.pools.last_mut()?;

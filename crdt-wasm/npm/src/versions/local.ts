@@ -42,14 +42,24 @@ const SUCCESS = Uint8Array.of(0);
  * await versions.restore(sent.id);
  * ```
  */
-export async function openVersions<S extends Schema>(doc: Doc<S>, { store, keep = {} }: VersionsOptions): Promise<Versions<S>> {
+export async function openVersions<S extends Schema>(
+  doc: Doc<S>,
+  { store, keep = {} }: VersionsOptions,
+): Promise<Versions<S>> {
   const { count = 100, days = Infinity, bytes = 20e6 } = keep;
-  if (typeof store?.open !== "function") throw new CrdtError("BAD_VALUE", "openVersions needs the option store, such as indexedDb()");
-  if (!(count >= 1 && days > 0 && bytes > 0 && bytes <= 200e6)) throw new CrdtError("OUT_OF_RANGE", "in the option keep, count, days and bytes must be above 0, and bytes at most 200 MB");
+  if (typeof store?.open !== "function")
+    throw new CrdtError("BAD_VALUE", "openVersions needs the option store, such as indexedDb()");
+  if (!(count >= 1 && days > 0 && bytes > 0 && bytes <= 200e6))
+    throw new CrdtError(
+      "OUT_OF_RANGE",
+      "in the option keep, count, days and bytes must be above 0, and bytes at most 200 MB",
+    );
   const limits = new Writer(24);
   for (const limit of [count, days * DAY_MS, bytes]) limits.float(limit);
   const versions = new Versions(doc, new InStore(doc, store, limits.done()));
-  const expired = days < Infinity && (await versions.list()).find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
+  const expired =
+    days < Infinity &&
+    (await versions.list()).find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
   if (expired) await versions.delete(expired.id);
   return versions;
 }
@@ -68,17 +78,20 @@ class InStore<S extends Schema> implements Archive {
   async save(name: string | undefined): Promise<Version> {
     const { core, deltas } = this.#doc.inside;
     const named = encodeValue(name ?? null).slice();
-    const saveFrom = (other: Uint8Array) => change(core, (doc) => seam.archive_save(doc, other, named, this.#limits, Date.now()));
+    const save = (stored?: Uint8Array) =>
+      change(core, (doc) =>
+        seam.archive_save(doc, stored ?? NO_BYTES, named, this.#limits, Date.now(), stored ? 1 : 0),
+      );
 
     // The document may change before the store answers. So the version goes into the loaded archive at once.
     let early: Changed;
     const saving = deltas.takeStored("save", () => {
       try {
-        early = saveFrom(NO_BYTES);
+        early = save();
       } catch (error) {
         // That archive may be outdated. The second attempt has an empty one.
         if (!CrdtError.is(error) || error.code !== "TOO_LARGE") throw error;
-        early = saveFrom(NO_BYTES);
+        early = save();
       }
       return SUCCESS;
     });
@@ -88,11 +101,15 @@ class InStore<S extends Schema> implements Archive {
       await saving;
       return this.#replace((stored) => {
         if (stored.toBase64() === early.base) return early;
-        load(core, stored);
-        return saveFrom(early.archive);
+
+        // The store has another archive, so the version moves into that.
+        load(core, early.archive);
+        return save(stored);
       });
     });
-    const [from] = await Promise.all([saved, saving]).catch(saying("TOO_LARGE", "this version and the named ones exceed the limits: delete one, or raise `keep`"));
+    const [from] = await Promise.all([saved, saving]).catch(
+      saying("TOO_LARGE", "this version and the named ones exceed the limits: delete one, or raise `keep`"),
+    );
     return readVersions(from).at(-1) as Version;
   }
 
@@ -114,7 +131,9 @@ class InStore<S extends Schema> implements Archive {
   }
 
   async delete(id: number): Promise<boolean> {
-    const from = await this.#inTurn(() => this.#change((doc) => seam.archive_remove(doc, id, this.#limits, Date.now())));
+    const from = await this.#inTurn(() =>
+      this.#change((doc) => seam.archive_remove(doc, id, this.#limits, Date.now())),
+    );
     return from.byte() === 1;
   }
 
@@ -122,7 +141,12 @@ class InStore<S extends Schema> implements Archive {
     await this.#inTurn(async () => {
       await this.#doc.inside.writes.stored();
       await this.#change((doc) => place.reach((handle) => seam.archive_erase(doc, handle, Number(force))));
-    }).catch(saying("OUT_OF_RANGE", "versions have edits that this replica lacks: sync first, or erase all of those with `force`"));
+    }).catch(
+      saying(
+        "OUT_OF_RANGE",
+        "versions have edits that this replica lacks: sync first, or erase all of those with `force`",
+      ),
+    );
   }
 
   #inTurn<R>(use: () => Promise<R>): Promise<R> {
@@ -153,7 +177,9 @@ function readVersions(from: Reader): Version[] {
   const versions: Version[] = [];
   while (!from.done) {
     const [id, time, name] = [from.float(), from.float(), (readValue(from) ?? undefined) as string | undefined];
-    const authors = Array.from({ length: from.u32() }, () => readValue(from)).filter((user) => typeof user === "string");
+    const authors = Array.from({ length: from.u32() }, () => readValue(from)).filter(
+      (user) => typeof user === "string",
+    );
     versions.push(Object.freeze({ id, name, time, authors }));
   }
   return versions;
