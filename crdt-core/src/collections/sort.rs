@@ -1,7 +1,7 @@
 //! Sorting, fast or small.
 //!
 //! The standard library's sort is several algorithms in one, and takes 5 kB of WebAssembly for each type of item. With
-//! `--cfg crdt_small`, as `cargo xtask wasm` has it, a plain heap sort (Williams 1964) stands in. What comes out is the
+//! `--cfg crdt_small`, as `cargo xtask wasm` has it, a plain merge sort stands in. What comes out is the
 //! same, as no two items that are sorted here can be equal and yet differ.
 
 use core::cmp::Ordering;
@@ -32,7 +32,7 @@ impl<T> Sort for [T] {
         T: Ord,
     {
         cfg_select! {
-            crdt_small => heap_sort(self, &mut |left, right| left < right),
+            crdt_small => merge_sort(self, &mut |left, right| left < right),
             _ => self.sort_unstable(),
         }
     }
@@ -42,7 +42,7 @@ impl<T> Sort for [T] {
         cfg_select! {
             crdt_small => {
                 let mut key = key;
-                heap_sort(self, &mut |left, right| key(left) < key(right));
+                merge_sort(self, &mut |left, right| key(left) < key(right));
             }
             _ => self.sort_unstable_by_key(key),
         }
@@ -53,46 +53,16 @@ impl<T> Sort for [T] {
         cfg_select! {
             crdt_small => {
                 let mut compare = compare;
-                heap_sort(self, &mut |left, right| compare(left, right) == Ordering::Less);
+                merge_sort(self, &mut |left, right| compare(left, right) == Ordering::Less);
             }
             _ => self.sort_unstable_by(compare),
         }
     }
 }
 
-/// Sorts in ascending order, in place and not stably.
+/// Sorts in ascending order. Comparisons cost most here, and a merge sort makes half as many as a heap sort.
 #[cfg(any(crdt_small, test))]
-fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
-    /// Runs on positions, so that it is compiled once for all types. `step` says whether the first of two items is
-    /// less, or swaps them if its last argument is true.
-    #[inline(never)]
-    fn sort_positions(len: usize, step: &mut dyn FnMut(usize, usize, bool) -> bool) {
-        // Most of what is sorted here is in order.
-        if !(1..len).any(|next| step(next, next - 1, false)) {
-            return;
-        }
-
-        // Both phases share one loop that sifts an item down. The first `len / 2` rounds build the heap. Each later
-        // round swaps the greatest item to the end of the heap, which shrinks by one.
-        for round in (0..len + len / 2).rev() {
-            let (mut at, end) = if round >= len {
-                (round - len, len)
-            } else {
-                step(0, round, true);
-                (0, round)
-            };
-            while 2 * at + 1 < end {
-                let left = 2 * at + 1;
-                let child = if left + 1 < end && step(left, left + 1, false) { left + 1 } else { left };
-                if !step(at, child, false) {
-                    break;
-                }
-                step(at, child, true);
-                at = child;
-            }
-        }
-    }
-
+fn merge_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
     if items.len() < 2 {
         return;
     }
@@ -102,6 +72,55 @@ fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
         }
         !swaps && is_less(&items[one], &items[other])
     });
+}
+
+/// Runs on positions, so that it is compiled once for all types. `step` says whether the first of two items is less, or
+/// swaps them if its last argument is true.
+#[cfg(any(crdt_small, test))]
+#[inline(never)]
+fn sort_positions(len: usize, step: &mut dyn FnMut(usize, usize, bool) -> bool) {
+    // Most of what is sorted here is in order.
+    if !(1..len).any(|next| step(next, next - 1, false)) {
+        return;
+    }
+
+    // Each round merges neighbouring runs of positions from one half of the room into the other.
+    let mut room = alloc::vec![0; 2 * len];
+    let (mut sources, mut merged) = room.split_at_mut(len);
+    for (at, source) in sources.iter_mut().enumerate() {
+        *source = at;
+    }
+    let mut width = 1;
+    while width < len {
+        let mut start = 0;
+        while start < len {
+            let middle = len.min(start + width);
+            let end = len.min(middle + width);
+            let (mut left, mut right) = (start, middle);
+            for target in &mut merged[start..end] {
+                let takes_right = left == middle || (right < end && step(sources[right], sources[left], false));
+                let next = if takes_right { &mut right } else { &mut left };
+                *target = sources[*next];
+                *next += 1;
+            }
+            start = end;
+        }
+        (sources, merged) = (merged, sources);
+        width *= 2;
+    }
+
+    // Move the items along each cycle. A position that has its item becomes its own source.
+    for first in 0..len {
+        let mut at = first;
+        loop {
+            let source = core::mem::replace(&mut sources[at], at);
+            if source == first {
+                break;
+            }
+            step(at, source, true);
+            at = source;
+        }
+    }
 }
 
 #[cfg(test)]
@@ -121,7 +140,7 @@ mod tests {
                 .collect();
             let mut fast = items.clone();
             fast.sort_unstable();
-            heap_sort(&mut items, &mut |left, right| left < right);
+            merge_sort(&mut items, &mut |left, right| left < right);
             assert_eq!(items, fast);
         }
     }
