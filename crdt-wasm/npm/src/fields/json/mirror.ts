@@ -67,16 +67,22 @@ class Cell {
 
   get parts(): Map<string, Cell> {
     if (this.#parts) return this.#parts;
-    this.#parts = new Map(partsOf(this.#value).map(([name, , part]) => [name, new Cell(part)]));
-    [this.#order, this.#keys] = [this.tag === NO_ITEMS ? new Order<Json>() : undefined, undefined];
-    [...this.#parts.keys()].forEach((id, index) => this.#order?.insert(index, id));
-    return this.#parts;
+    const value = this.#value;
+    const ids = Array.isArray(value) ? (idsOfSnapshots.get(value) ?? []) : undefined;
+    const names = ids ?? Object.keys(value as JsonObject);
+    const values = ids ? (value as readonly Json[]) : Object.values(value as JsonObject);
+    const parts = (this.#parts = new Map());
+    for (let at = 0; at < names.length; at++) parts.set(names[at], new Cell(values[at]));
+    this.#order = ids && new Order(ids, values);
+    this.#keys = undefined;
+    return parts;
   }
 
   /** A part that is about to change. */
   written(name: string): Cell | undefined {
+    const part = this.parts.get(name);
     this.#order?.touch(name);
-    return this.parts.get(name);
+    return part;
   }
 
   snapshot(): Json | undefined {
