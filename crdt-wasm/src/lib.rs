@@ -10,6 +10,7 @@ mod batch;
 mod change;
 mod code;
 mod codec;
+mod column;
 mod convert;
 mod data;
 mod draft;
@@ -47,6 +48,7 @@ mod window;
 
 pub use assign::write_planned;
 pub use codec::*;
+pub use column::read_column;
 pub use fill::expand_fill;
 pub use hidden::*;
 pub use migration::*;

@@ -43,24 +43,19 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
     })
 }
 
-/// What shows at a path below each item of a list, node of a tree, or key of a map. A key stands before its data.
+/// What shows in each item of a list, node of a tree, or key of a map. A key stands before its data.
 #[wasm_bindgen]
-pub fn read_items(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
+pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     with_view(doc, handle, &mut |view, out| {
-        let path = In::new(path).path()?;
         for (_, item) in view.items() {
-            write_below(item, &path, out);
+            out.data(&item.read());
         }
         view.visit_entries(&mut |key, value| {
             out.value(key);
-            write_below(value, &path, out);
+            out.data(&value.read());
         });
         Ok(())
     })
-}
-
-fn write_below(start: View<'_>, path: &[Step], out: &mut Out) {
-    out.data(&descend(start, path).map_or_default(View::read));
 }
 
 /// Returns the place at a path, which may be empty, or `None` if the schema has no such place.

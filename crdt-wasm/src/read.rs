@@ -2,7 +2,7 @@
 
 use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::types::record::{DocumentList, DocumentMap};
-use crdt_sync::crdt_core::types::tree::DocumentTree;
+use crdt_sync::crdt_core::types::tree::{DocumentTree, Parent};
 use crdt_sync::crdt_core::{Document, Node, ReplicaId, Value};
 
 use crate::code::Code;
@@ -66,6 +66,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::RwSet(set)) => set.len(),
             Self::Leaf(Node::LwwMap(map)) => map.len(),
             Self::Leaf(Node::Text(text)) => text.len_utf16(),
+            Self::Leaf(Node::RichText(rich)) => rich.main().text().len_utf16(),
             Self::Leaf(_) => 0,
         }
     }
@@ -102,8 +103,8 @@ impl<'s> Place<'s> {
     }
 
     /// Encodes the content of this place as the answer of `read`. A container lists only the names, keys or ids of its
-    /// children. A bounded counter also says how much the replica `me` may spend, alone and with its former ids. A
-    /// last-writer register also says whether it has concurrent writes.
+    /// children, and a tree those below each top, with their depths. A bounded counter also says how much the replica
+    /// `me` may spend, alone and with its former ids. A rich text gives its main text without the formats.
     fn write(self, me: ReplicaId, out: &mut Out) {
         match self {
             Self::Record(record) => {
@@ -121,7 +122,16 @@ impl<'s> Place<'s> {
                     out.value(key);
                 }
             }
-            Self::Tree(tree) => tree.ids().for_each(|id| out.dot(id)),
+            Self::Tree(tree) => {
+                for top in [Parent::Root, Parent::Bin, Parent::Strays] {
+                    let len_at = out.later();
+                    for (node, depth) in tree.descendants(top) {
+                        out.dot(node);
+                        out.u32(depth);
+                    }
+                    out.set_len(len_at);
+                }
+            }
             Self::List(list) => list.ids().for_each(|id| out.dot(id)),
             Self::Leaf(Node::BoundedCounter(counter)) => {
                 out.i128(counter.value());
@@ -134,7 +144,6 @@ impl<'s> Place<'s> {
                 if let Some(value) = value {
                     out.value(value);
                 }
-                out.u8(u8::from(register.siblings().len() > 1));
             }
             Self::Leaf(Node::MvRegister(register)) => {
                 let siblings = register.siblings();
@@ -161,6 +170,7 @@ impl<'s> Place<'s> {
                 out.reserve(text.len());
                 text.chunks().for_each(|piece| out.raw(piece.as_bytes()));
             }
+            Self::Leaf(Node::RichText(rich)) => rich.main().text().chunks().for_each(|piece| out.raw(piece.as_bytes())),
             Self::Leaf(_) => out.i128(self.number().unwrap_or(0)),
         }
     }
@@ -191,7 +201,13 @@ fn write_elements<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
 
 /// Encodes the content of a place for JavaScript. If nothing is stored there, it writes what an empty place of this
 /// kind would.
-pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mut Out) -> Result<(), Code> {
+pub(crate) fn read(
+    place: Option<Place<'_>>,
+    kind: Kind,
+    is_whole: bool,
+    me: ReplicaId,
+    out: &mut Out,
+) -> Result<(), Code> {
     let Some(place) = place else {
         match kind {
             Kind::GCounter | Kind::PnCounter | Kind::Counter => out.i128(0),
@@ -199,18 +215,18 @@ pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mu
                 out.i128(0);
                 out.raw(&[0; 16]);
             }
-            Kind::LwwRegister => {
-                out.u32(0);
-                out.u8(0);
-            }
             Kind::EwFlag | Kind::DwFlag => out.u8(0),
             Kind::GSet | Kind::OrSet | Kind::RwSet => write_elements(core::iter::empty(), out),
-            Kind::MvRegister | Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => out.u32(0),
-            Kind::Text | Kind::List | Kind::Tree => {}
+            Kind::LwwRegister | Kind::MvRegister | Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => out.u32(0),
+            Kind::Tree => out.raw(&[0; 12]),
+            Kind::Text | Kind::RichText | Kind::List => {}
             _ => return Err(Code::Schema),
         }
         return Ok(());
     };
-    place.write(me, out);
+    match place {
+        Place::Map(map) if is_whole => crate::whole::write_keys(map, out),
+        _ => place.write(me, out),
+    }
     Ok(())
 }

@@ -290,7 +290,6 @@ tables! {
     TreeQuestion {
         Count = 0,
         Children = 1,
-        Descendants = 2,
         Place = 3,
         Top = 4,
     }

@@ -60,12 +60,6 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
                         out.dot(node);
                     }
                 }
-                (TreeQuestion::Descendants, parent) => {
-                    for (node, depth) in tree.descendants(parent) {
-                        out.dot(node);
-                        out.u32(depth);
-                    }
-                }
                 (TreeQuestion::Place, Parent::Node(node)) => {
                     write_parent(tree.parent(node), out);
                     if let Some(index) = tree.position(node) {

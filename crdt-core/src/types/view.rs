@@ -259,7 +259,11 @@ impl<'a> View<'a> {
     pub fn items(self) -> Vec<(Dot, Self)> {
         let shape = self.shape.item();
         match self.stored {
-            Stored::List(list) => list.ids().zip(list.data().map(|it| self.in_slot(shape, Slot::Item(it)))).collect(),
+            Stored::List(list) => {
+                let mut items = Vec::with_capacity(list.len());
+                items.extend(list.ids_and_data().map(|(id, it)| (id, self.in_slot(shape, Slot::Item(it)))));
+                items
+            }
             Stored::Tree(tree) => tree.ids().filter_map(|id| Some((id, self.below(&item(id))?))).collect(),
             Stored::Json(Shown::Array(array)) => {
                 array.items().into_iter().map(|(id, it)| (id, self.inner(shape, Stored::Json(it)))).collect()

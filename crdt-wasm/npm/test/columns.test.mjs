@@ -14,10 +14,15 @@ import { seam } from "../dist/ffi/wasm.js";
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
 
-/** Counts the calls of the wasm that a function makes, and the bytes of their answers. */
+/** Counts the calls of the wasm that a function makes, the bytes of their answers, and its weak references. */
 function counted(work) {
   const real = { ...seam };
-  const count = { calls: 0, bytes: 0 };
+  const RealRef = WeakRef;
+  const count = { calls: 0, bytes: 0, refs: 0 };
+  globalThis.WeakRef = function (target) {
+    count.refs++;
+    return new RealRef(target);
+  };
   for (const name of Object.keys(real)) {
     seam[name] = (...given) => {
       const answer = real[name](...given);
@@ -30,12 +35,13 @@ function counted(work) {
     work();
   } finally {
     Object.assign(seam, real);
+    globalThis.WeakRef = RealRef;
   }
   return count;
 }
 
 function loaded(type, data) {
-  const options = { schema: { field: type }, documentId: "d" };
+  const options = { schema: { field: type }, documentId: "d", voters: ["1".repeat(32)] };
   const first = createDoc(options);
   first.root.field.assign(data);
   return createDoc({ ...options, initial: first.encode() });
@@ -77,18 +83,77 @@ for (const kind of ["map", "growMap", "wholeMap"]) {
   WAYS[`a ${kind}, by key`] = [t[kind](card), byKey, (map, size) => times(size, (nth) => map.has(key(nth)) && readCard(map.get(key(nth))))];
 }
 
+/** Each field inside an entry has a type, the data for a rank, and functions that return the rank. */
+const INSIDE = {
+  mvRegister: [t.mvRegister(), (rank) => [rank], ({ values }) => values[0].replica && values[0].value],
+  text: [t.text(), (rank) => `#${rank}`, (text) => Number(text.slice(1, text.length))],
+  // To fill each would take long.
+  richText: [t.richText(), (rank) => (rank % 100 ? undefined : `${rank}`), (text, nth) => (text.length + text.toString().length > 0 ? Number(text.toString()) : nth % 100 && nth)],
+  orSet: [t.orSet(), (rank) => [rank], (set) => set.size === 1 && !set.has(-1) && [...set][0]],
+  lwwMap: [t.lwwMap(), (rank) => ({ rank }), (map) => map.size === 1 && map.has(map.keys()[0]) && [...map].length && map.get("rank")],
+  map: [t.map(t.counter()), (rank) => ({ rank: rank + 1 }), (map) => map.size === 1 && map.has("rank") && [...map][0][1].value - 1],
+  list: [t.list(t.list(t.lwwRegister())), (rank) => [[], [rank]], (list) => list.indexOf(list.ids()[1]) === list.length - 1 && [...list][1].at(0).value],
+  tree: [t.tree(t.lwwRegister()), (rank) => ({ root: [{ data: rank }] }), (tree) => tree.size === 1 && tree.get(below(tree, "root")[0]).value],
+  json: [t.json(), (rank) => ({ rank }), (json) => json.snapshot().rank],
+  "list of snapshots": [t.list(t.lwwRegister()), (rank) => [rank], (list) => list.at(0).snapshot()],
+};
+for (const [name, [inner, dataOf, rankOf]] of Object.entries(INSIDE)) {
+  const read = (list) => [...list].map((item, nth) => cardOf(rankOf(item.inner, nth)));
+  WAYS[`a ${name} in each item`] = [t.list(t.struct({ inner })), (size) => times(size, (rank) => ({ inner: dataOf(rank) })), read];
+}
+WAYS["a list, by iteration after its snapshot"] = [t.list(card), cards, (list) => list.snapshot() && [...list].map(readCard)];
+WAYS["a set under each key"] = [t.map(t.orSet()), (size) => byKey(size, (nth) => [nth]), (map, size) => times(size, (nth) => map.get(key(nth)).has(nth) && cardOf(nth))];
+
 for (const [name, [type, dataOf, read]] of Object.entries(WAYS)) {
-  test(`reading ${name} takes as many calls for ${MANY} entries as for ${FEW}`, () => {
+  test(`reading ${name} takes as many calls and handles for ${MANY} entries as for ${FEW}`, () => {
     const [few, many] = [FEW, MANY].map((size) => {
       const { field } = loaded(type, dataOf(size)).root;
       const first = counted(() => assert.deepEqual(read(field, size), cards(size)));
       const again = counted(() => read(field, size));
       assert.ok(again.calls < 5, `${again.calls} calls to read it again`);
-      return first.calls;
+      return { calls: first.calls, refs: first.refs + again.refs };
     });
-    assert.equal(many, few);
+    assert.deepEqual(many, few);
   });
 }
+
+test("an iteration asks the wasm for no more than its first entries", () => {
+  const { field } = loaded(t.wholeList(card), cards(FEW)).root;
+  const { calls } = counted(() => [...field].map(({ rank, done }) => [rank.value, done.value]));
+  assert.ok(calls < 40, `${calls} calls`);
+});
+
+test("reading the texts of a few items after an iteration does not read the others", () => {
+  const { field } = loaded(t.list(t.struct({ rank: t.lwwRegister(), body: t.text() })), times(FEW, (rank) => ({ rank, body: "x".repeat(200) }))).root;
+  const found = [...field].filter(({ rank }) => rank.value < 20);
+  const { bytes } = counted(() => found.map(({ body }) => body.toString()));
+  assert.ok(bytes < 2 * 20 * 200, `${bytes} bytes`);
+});
+
+test("reading in a commit takes as many calls for many items as for few, before its first edit and after it", () => {
+  const [few, many] = [FEW, MANY].map((size) => {
+    const doc = loaded(t.list(card), cards(size));
+    const { field } = doc.root;
+    const readEditRead = () => {
+      assert.deepEqual([...field].map(readCard), cards(size));
+      field.at(0).rank.set(-1);
+      assert.deepEqual([...field].map(readCard), cards(size).with(0, { ...cardOf(0), rank: -1 }));
+      assert.fail("abandoned");
+    };
+    const { calls } = counted(() => assert.throws(() => doc.inside.core.draft(readEditRead), /abandoned/));
+    assert.deepEqual([...field].map(readCard), cards(size));
+    return calls;
+  });
+  assert.equal(many, few);
+});
+
+test("reading two long lists of a map side by side does not read the others", () => {
+  const [few, many] = [3, 30].map((lists) => {
+    const { field } = loaded(t.map(t.list(t.lwwRegister())), byKey(lists, () => times(300, Number))).root;
+    return counted(() => times(300, (nth) => assert.equal(field.get(key(0)).at(nth).value, field.get(key(1)).at(nth).value)));
+  });
+  assert.deepEqual(many, few);
+});
 
 test("reads after a write cost as much in a large map as in a small one, whether all was read before or not", () => {
   for (const [reads, readsAllFirst] of [[1, false], [1, true], [200, true]]) {
@@ -169,18 +234,18 @@ const KEYS = { text: [..."abcd"], number: [0, 1, 2.5, -7] };
 /** Reads all that a column can answer at and below a field. It adds the entries that it meets to `met`. */
 function readAll(shape, field, met) {
   const { kind, item, fields } = shape;
-  const inner = (entry) => (met.set(JSON.stringify(entry.path), [item, entry]), readAll(item, entry, met));
+  const inner = (entry) => (met.set(JSON.stringify(entry.path), [item, entry]), [readAll(item, entry, met), met.withSnapshots && entry.snapshot()]);
   const keys = KEYS[shape.options.keys ?? "text"];
   const node = (id) => [id, field.has(id), field.parentOf(id), field.indexOf(id), field.topOf(id), inner(field.get(id)), field.children(id).map(node)];
 
   if (fields) return Object.keys(fields).map((name) => readAll(fields[name], field[name], met));
-  if (kind === "tree") return ["root", "bin", "strays"].map((top) => field.children(top).map(node));
-  if (isList(shape)) return times(field.length, (nth) => [field.at(nth).path, field.indexOf(field.at(nth).id), inner(field.at(nth))]);
-  if (item) return keys.map((name) => [field.has(name), inner(field.get(name))]);
-  if (kind === "lwwMap") return keys.map((name) => [field.has(name), field.get(name)]);
-  if (kind.endsWith("Set")) return ["x", "y", "z", 1, 2, [1]].map((element) => field.has(element));
-  if (kind === "mvRegister") return field.conflict;
-  return kind === "text" ? field.toString() : field.value;
+  if (kind === "tree") return [field.size, ["root", "bin", "strays"].map((top) => field.children(top).map(node))];
+  if (isList(shape)) return times(field.length, (nth) => [field.at(nth).path, field.indexOf(field.ids()[nth]), inner(field.at(nth))]);
+  if (item) return [field.size, field.keys(), keys.map((name) => [field.has(name), inner(field.get(name))])];
+  if (kind === "lwwMap") return [field.size, [...field], keys.map((name) => [field.has(name), field.get(name)])];
+  if (kind.endsWith("Set")) return [field.size, [...field], ["x", "y", "z", 1, 2, [1]].map((element) => field.has(element))];
+  if (kind === "mvRegister") return [field.conflict, field.values];
+  return /text$/i.test(kind) ? [field.length, field.toString()] : field.value;
 }
 
 /** Runs a function as if each read of a document were the first one after an edit, or one of a long series. */
@@ -199,7 +264,7 @@ test("in random histories, a series shows what single reads show, at every momen
   const { Column } = await import("../dist/fields/column.js");
   const { isDue } = Column.prototype;
   Column.prototype.isDue = () => true;
-  const columnsRead = mock.method(seam, "read_items");
+  const columnsRead = mock.method(seam, "read_column");
   const histories = process.env.SHORT ? 25 : 200;
   try {
     for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) await runHistory(seed);
@@ -214,7 +279,8 @@ async function runHistory(seed) {
   const shape = dice.shape(dice.between(1, 3), true, ["list", "tree", "map", "wholeMap", undefined][seed % 5]);
   const [here, there] = times(2, () => createDoc({ schema: { field: typeOf(t, shape) }, documentId: "d", voters: ["1".repeat(32)] }));
   const { field } = here.root;
-  const met = new Map();
+  // A snapshot gives its entry an object, and entries without one have to be tried, too.
+  const met = Object.assign(new Map(), { withSnapshots: dice.oneIn(2) });
   const failures = [];
 
   // It holds on to the entries that it has met, so it also reads those that were removed or rolled back.

@@ -255,7 +255,6 @@ export const enum TreeAction {
 export const enum TreeQuestion {
   Count = 0,
   Children = 1,
-  Descendants = 2,
   Place = 3,
   Top = 4,
 }

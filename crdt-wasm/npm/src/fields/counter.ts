@@ -1,6 +1,6 @@
 import { Base } from "./base.js";
 import { readLeaf } from "./column.js";
-import { unhex } from "../base/bytes.js";
+import { type Reader, unhex } from "../base/bytes.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
 /** What all counters have. */
@@ -33,6 +33,11 @@ abstract class Counting extends Base<number | bigint> {
       // Not a number: too large for one, or the handle is wrong, of which the other call tells more.
       return Number.isNaN(value) ? answerOf(seam.read(doc, handle)).i128() : value;
     });
+  }
+
+  /** @internal */
+  decode(from: Reader): number | bigint {
+    return from.i128();
   }
 
   /** @internal */

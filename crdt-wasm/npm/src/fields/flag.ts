@@ -1,5 +1,6 @@
 import { Base } from "./base.js";
 import { readLeaf } from "./column.js";
+import type { Reader } from "../base/bytes.js";
 import { seam } from "../ffi/wasm.js";
 
 /** A flag. If it is switched on and off at the same time, `t.ewFlag` is on and `t.dwFlag` is off, on all replicas. */
@@ -32,5 +33,10 @@ export class Flag extends Base<boolean> {
   /** @internal */
   readKey(): boolean {
     return this.ask(seam.flag) === 1;
+  }
+
+  /** @internal */
+  decode(from: Reader): boolean {
+    return from.byte() === 1;
   }
 }

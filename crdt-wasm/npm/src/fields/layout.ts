@@ -8,6 +8,8 @@ import type { AnyType, Schema } from "./schema.js";
 export interface Part {
   /** Its name in the schema. */
   readonly name: string;
+  /** Its position in the schema. */
+  readonly index: number;
   readonly type: AnyType;
   /** Its stored name in UTF-8, and as an encoded value. */
   readonly key: Uint8Array;
@@ -42,7 +44,14 @@ function makeLayout(struct: AnyType): Layout {
 
     // UTF-8 stores half a surrogate pair as U+FFFD, so the value and the order of the name do so, too.
     const encodedKey = encodeValue(stored.toWellFormed());
-    const part = { name, type, key, encodedKey, rowHead: Uint8Array.of(...encodedKey, tagOf(type)) };
+    const part = {
+      name,
+      index: byName.size,
+      type,
+      key,
+      encodedKey,
+      rowHead: Uint8Array.of(...encodedKey, tagOf(type)),
+    };
     byName.set(name, part);
     byKey.set(stored, part);
   }

@@ -1,11 +1,12 @@
 import { Base } from "./base.js";
-import { lookUp, readingAhead } from "./column.js";
+import { lookUp, tableAhead, UNREAD } from "./column.js";
 import { readData, readIndex } from "./plain/read.js";
 import { entriesOf, type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
-import { keysOf, valuesOf } from "./tree.js";
-import { Writer } from "../base/bytes.js";
+import { Table } from "./table.js";
+import { keysOf, type Tree, treeOf, valuesOf } from "./tree.js";
+import { type Reader, Writer } from "../base/bytes.js";
 import { isShortText, readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import { StepType } from "../ffi/tables.js";
@@ -23,18 +24,40 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** The value under a key; `undefined` if there is none, or if it fails the schema's check. Fast, even in a large map. */
   get(key: string): T | undefined {
-    // A value that fails its check causes a notice, whose listener may write while a column is being read.
-    return this.type.check ? this.readKey(key) : lookUp(this, key);
+    const value = lookUp(this, key);
+    return value === UNREAD ? this.#readKey(key) : this.look(key, value);
   }
 
-  /** @internal */
-  override readColumn(): [string[], T[]] {
+  /** @internal All values, also those that fail the schema's check. */
+  readTable(): Table<string, T> {
+    if (this.type.check) return this.readContent();
     const { tree } = this.#all;
-    return [keysOf(tree), valuesOf(tree)];
+    return new Table(keysOf(tree), valuesOf(tree));
   }
 
   /** @internal */
-  readKey(key: string): T | undefined {
+  decode(from: Reader): Table<string, T> {
+    const keys: string[] = [];
+    const values: T[] = [];
+    for (let left = from.u32(); left > 0; left--) {
+      const key = readValue(from);
+      const value = readValue(from);
+      // Other programs may use other keys: those are kept and passed on, and not shown.
+      if (typeof key !== "string") continue;
+      keys.push(key);
+      values.push(value as T);
+    }
+    return new Table(keys, values);
+  }
+
+  #shown(table: Table<string, T>): [string[], T[]] {
+    const [keys, values] = [table.keys as string[], (table.values ?? []) as T[]];
+    if (!this.type.check) return [keys, values];
+    const fits = values.map((value) => this.core.fits(this as Base<unknown>, value));
+    return [keys.filter((_, at) => fits[at]), values.filter((_, at) => fits[at])];
+  }
+
+  #readKey(key: string): T | undefined {
     if (!this.core.shadow) return this.#all.get(key);
     // After its first edit, a commit has a cache of its own. To fill that would read the whole map, so this reads one key.
     if (typeof key !== "string" || !key.isWellFormed() || !this.has(key)) return undefined;
@@ -61,9 +84,8 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** Whether there is a value under a key, including one that fails the schema's check. Fast, even in a large map. */
   has(key: string): boolean {
-    // Without a check, `get` shows all values. Its first call reads the whole map, which only a series is worth.
-    const settled = this.type.check || !isShortText(key) ? undefined : readingAhead(this);
-    if (settled?.columns.isDue(key)) return this.get(key) !== undefined;
+    const value = isShortText(key) ? lookUp(this, key) : UNREAD;
+    if (value !== UNREAD) return value !== undefined;
 
     const bytes = this.encode(key, "key");
     return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
@@ -85,17 +107,22 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** The number of keys whose values are shown. */
   get size(): number {
-    return this.#all.tree.size;
+    return (this.type.check ? undefined : tableAhead(this)?.keys.length) ?? this.#tree.size;
   }
 
   /** The keys, sorted by their UTF-8 bytes: the same order on all replicas. */
   keys(): readonly string[] {
-    return keysOf(this.#all.tree);
+    return keysOf(this.#tree);
   }
 
   /** Keys and values, in the order of the keys. */
   [Symbol.iterator](): Iterator<[key: string, value: T]> {
-    return new TreeMap(this.#all.tree).entries();
+    return new TreeMap(this.#tree).entries();
+  }
+
+  get #tree(): Tree<string, T> {
+    const table = tableAhead(this);
+    return table ? treeOf(...this.#shown(table)) : this.#all.tree;
   }
 
   get #all(): Sorted<string, T> {
@@ -128,19 +155,9 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** @internal */
   readAll(): [string[], T[]] {
-    return this.reach((handle) => {
-      const from = answerOf(seam.read(this.core.doc, handle));
-      const [keys, values]: [string[], T[]] = [[], []];
-      for (let left = from.u32(); left > 0; left--) {
-        const [key, value] = [readValue(from), readValue(from)];
-        // Other programs may use other keys: those are kept and passed on, and not shown.
-        if (typeof key !== "string" || this.look(key, value as T) === undefined) continue;
-        keys.push(key);
-        values.push(value as T);
-      }
-      this.core.wasRead(keys.length);
-      return [keys, values];
-    });
+    const all = this.#shown(this.readContent());
+    this.core.wasRead(all[0].length);
+    return all;
   }
 
   /** @internal */

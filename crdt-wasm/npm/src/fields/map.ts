@@ -1,12 +1,14 @@
-import { lookUp } from "./column.js";
+import { expectScan, lookUp, tableAhead, UNREAD } from "./column.js";
 import { Entries } from "./entries.js";
 import { ItemData } from "./plain/assign.js";
 import { entriesOf, type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
+import { Table } from "./table.js";
 import { keysOf, type Tree } from "./tree.js";
 import { type AssignOptions, hasCreatedKeys, KINDS, type Plain } from "./schema.js";
 import { isShortText, readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../ffi/wasm.js";
+import type { Reader } from "../base/bytes.js";
+import { seam } from "../ffi/wasm.js";
 
 /**
  * A map with a field under each key, from which no key can be removed. Keys are strings, or numbers if the schema says so. `F` is
@@ -36,7 +38,8 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   /** Whether a key exists. */
   has(key: K): boolean {
     this.checkKey(key);
-    return lookUp(this, key) !== undefined;
+    const index = lookUp(this, key);
+    return (index === UNREAD ? this.readKey(key) : index) !== undefined;
   }
 
   /** @internal Asks the wasm, and returns the key if it exists. */
@@ -45,19 +48,18 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   }
 
   /** @internal */
-  override readColumn(): [K[], K[]] {
-    const keys = this.readKeys();
-    return [keys, keys];
+  readTable(): Table<K> {
+    return this.readContent();
   }
 
   /** The number of keys. */
   get size(): number {
-    return this.#keyTree().size;
+    return tableAhead(this)?.keys.length ?? this.#keyTree().size;
   }
 
   /** The keys, sorted: numbers by size with the integers first, and strings by their UTF-8 bytes. The order is the same on all replicas. */
   keys(): readonly K[] {
-    return keysOf(this.#keyTree());
+    return tableAhead(this)?.keys.slice() ?? keysOf(this.#keyTree());
   }
 
   #keyTree(): Tree<K, K> {
@@ -75,22 +77,27 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** @internal */
   readKeys(): K[] {
-    return this.reach((handle) => {
-      const from = answerOf(seam.read(this.core.doc, handle));
-      const keys: K[] = [];
-      for (let left = from.u32(); left > 0; left--) {
-        const kind = from.byte();
-        const key = readValue(from);
-        // Other programs may use other keys and kinds: that is kept and passed on, and not shown.
-        if (this.takes(key) && kind === KINDS[this.item.kind]) keys.push(key);
-      }
-      return keys;
-    });
+    return this.readTable().keys as K[];
+  }
+
+  /** @internal */
+  decode(from: Reader): Table<K> {
+    const keys: K[] = [];
+    const wanted = KINDS[this.item.kind];
+    for (let left = from.u32(); left > 0; left--) {
+      const kind = this.type.whole ? wanted : from.byte();
+      const key = readValue(from);
+      // Other programs may use other keys and kinds: that is kept and passed on, and not shown.
+      if (this.takes(key) && kind === wanted) keys.push(key);
+    }
+    return new Table(keys);
   }
 
   /** The keys and their fields. */
   *[Symbol.iterator](): Iterator<[K, F]> {
-    for (const key of this.keys()) yield [key, this.faceOf(key) as F];
+    const keys = this.keys();
+    expectScan(this, keys.length);
+    for (const key of keys) yield [key, this.faceOf(key) as F];
   }
 
   /** @internal Whether this can be a key. */

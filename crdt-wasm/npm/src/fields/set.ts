@@ -1,10 +1,11 @@
 import { Base } from "./base.js";
-import { lookUp } from "./column.js";
+import { lookUp, sizeAhead, tableAhead, UNREAD } from "./column.js";
 import { Sorted } from "./sorted.js";
+import { Table } from "./table.js";
 import { type Key, keysOf } from "./tree.js";
 import type { Reader } from "../base/bytes.js";
 import { isShortText, readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../ffi/wasm.js";
+import { seam } from "../ffi/wasm.js";
 
 /** Elements whose order among each other is known here. */
 const SORTABLE = [(element: Value) => typeof element === "string", Number.isSafeInteger];
@@ -28,29 +29,39 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
   has(element: T): boolean {
     // A `Map` compares only such elements as the wasm does.
     const isKey = isShortText(element) || Number.isSafeInteger(element);
-    return (isKey ? lookUp(this, element as Key) : this.readKey(element)) !== undefined;
-  }
+    const index = isKey ? lookUp(this, element as Key) : UNREAD;
+    if (index !== UNREAD) return index !== undefined;
 
-  /** @internal Asks the wasm, and returns the element if the set has it. */
-  readKey(element: Value): Value | undefined {
     const bytes = this.encode(element);
-    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1 ? element : undefined;
+    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
   }
 
   /** @internal All elements, also those that fail the schema's check. */
-  override readColumn(): [readonly Value[], readonly Value[]] {
-    const all = this.reach((handle) => readItems(answerOf(seam.read(this.core.doc, handle))));
-    return [all, all];
+  readTable(): Table<Value> {
+    return this.readContent();
+  }
+
+  /** @internal */
+  decode(from: Reader): Table<Value> {
+    if (from.byte() === 1) return new Table(from.texts(from.u32()));
+    const elements: Value[] = [];
+    for (let left = from.u32(); left > 0; left--) elements.push(readValue(from));
+    return new Table(elements);
   }
 
   /** The number of elements, including those that fail the schema's check. */
   get size(): number {
-    return this.ask(seam.size);
+    return sizeAhead(this) ?? this.ask(seam.size);
   }
 
   /** The elements, in the same order on all replicas: by type, then numbers by size and strings by their UTF-8 bytes. */
   [Symbol.iterator](): Iterator<T> {
-    return this.current()[Symbol.iterator]();
+    const table = tableAhead(this);
+    return (table ? this.#shown(table) : this.current())[Symbol.iterator]();
+  }
+
+  #shown({ keys }: Table<Value>): readonly T[] {
+    return (this.type.check ? keys.filter((element) => this.core.fits(this as Base<unknown>, element)) : keys) as readonly T[];
   }
 
   /** @internal */
@@ -68,10 +79,8 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** @internal */
   readAll(): [Key[], Key[]] {
-    const [all] = this.readColumn();
-    const { core, type } = this;
-    const items = (type.check ? all.filter((item) => core.fits(this as Base<unknown>, item)) : all) as Key[];
-    core.wasRead(items.length);
+    const items = this.#shown(this.readTable()) as readonly Value[] as Key[];
+    this.core.wasRead(items.length);
     this.#isSortable = SORTABLE.find((test) => items.every(test));
     return [items, items];
   }
@@ -109,14 +118,7 @@ export class ValueSet<T extends Value> extends GrowSet<T> {
   /** Removes all elements that this replica has seen, in one edit. */
   clear(): void {
     this.core.step(() => {
-      for (const element of this.readColumn()[0]) this.delete(element as T);
+      for (const element of this.readTable().keys) this.delete(element as T);
     });
   }
-}
-
-function readItems(from: Reader): readonly Value[] {
-  if (from.byte() === 1) return from.texts(from.u32());
-  const items: Value[] = [];
-  for (let left = from.u32(); left > 0; left--) items.push(readValue(from));
-  return items;
 }

@@ -1,4 +1,5 @@
 import { Base } from "./base.js";
+import { UNREAD } from "./column.js";
 import type { Core } from "./core.js";
 import { type Path, START_SNAPSHOT } from "../base/field.js";
 import { keepUnwrapped } from "../base/foreign.js";
@@ -12,10 +13,12 @@ type Plain = { readonly [name: string]: unknown };
 /** So many keys or items of a field are looked at for other types. */
 const SAMPLES = 32;
 
+const none = () => undefined;
+
 /** Fixed fields under names. Users see its {@link StructField.face}, which has nothing but the fields and three names. */
 export class StructField extends Base<Plain> {
-  /** By their names in the bytes. */
-  readonly #parts = new Map<string, Base<unknown>>();
+  /** Those that were asked for, in the order of the schema. */
+  readonly #parts: (Base<unknown> | undefined)[];
   readonly #face: object;
   readonly #layout: Layout;
   /** How many fields were here when it was looked through last. */
@@ -28,7 +31,8 @@ export class StructField extends Base<Plain> {
   constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array | undefined, type: AnyType, handle?: number) {
     super(core, up, name, key, type, handle);
     this.#layout = layoutOf(type);
-    this.#face = new (faceOf(type.fields as Schema, up === undefined))(this);
+    this.#parts = this.#layout.sorted.map(none);
+    this.#face = new (faceOf(type, up === undefined))(this);
   }
 
   override get face(): unknown {
@@ -37,14 +41,16 @@ export class StructField extends Base<Plain> {
 
   /** The part with that name in the schema. */
   part(name: string): Base<unknown> {
-    const type = (this.type.fields as Schema)[name] as AnyType;
-    const key = type.key ?? name;
-    let part = this.#parts.get(key);
-    if (!part) {
-      part = this.core.make(this as Base<unknown>, name, (this.#layout.byKey.get(key) as Part).key, type);
-      this.#parts.set(key, part);
-    }
-    return part;
+    return this.partAt(this.#layout.byName.get(name) as Part);
+  }
+
+  partAt({ index, name, key, type }: Part): Base<unknown> {
+    return (this.#parts[index] ??= this.core.make(this as Base<unknown>, name, key, type));
+  }
+
+  override snapshotAhead({ name }: Base<unknown>): unknown {
+    const snapshot = this.up ? this.up.snapshotAhead(this as Base<unknown>) : UNREAD;
+    return snapshot === UNREAD ? UNREAD : (snapshot as Plain)[name];
   }
 
   override child(name: string | number): Base<unknown> {
@@ -78,12 +84,13 @@ export class StructField extends Base<Plain> {
   }
 
   override below(key: Value): Base<unknown> | undefined {
-    return this.#parts.get(key as string);
+    const part = this.#layout.byKey.get(key as string);
+    return part && this.#parts[part.index];
   }
 
   override drop(): void {
     super.drop();
-    for (const part of this.#parts.values()) part.drop();
+    for (const part of this.#parts) part?.drop();
   }
 
   override assume(snapshot: Plain): void {
@@ -104,17 +111,18 @@ type Face = new (struct: StructField) => object;
 /** One class for all structs of a type: a map may have many of them. One schema may serve as a root and as a struct. */
 const [rootFaces, innerFaces] = [new WeakMap<Schema, Face>(), new WeakMap<Schema, Face>()];
 
-function faceOf(fields: Schema, isRoot: boolean): Face {
+function faceOf(type: AnyType, isRoot: boolean): Face {
+  const fields = type.fields as Schema;
   const faces = isRoot ? rootFaces : innerFaces;
   let face = faces.get(fields);
   if (!face) {
-    face = makeFace(fields, isRoot);
+    face = makeFace(fields, layoutOf(type), isRoot);
     faces.set(fields, face);
   }
   return face;
 }
 
-function makeFace(fields: Schema, isRoot: boolean): Face {
+function makeFace(fields: Schema, layout: Layout, isRoot: boolean): Face {
   class Face {
     readonly #struct: StructField;
 
@@ -143,6 +151,6 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
     Face.define(START_SNAPSHOT, (struct) => struct[START_SNAPSHOT]);
   }
   if (!("toJSON" in fields)) Face.define("toJSON", (struct) => struct.snapshot, false);
-  for (const name of Object.keys(fields)) Face.define(name, (struct) => struct.part(name).face);
+  for (const [name, part] of layout.byName) Face.define(name, (struct) => struct.partAt(part).face);
   return Face;
 }

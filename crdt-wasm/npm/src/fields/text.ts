@@ -1,7 +1,7 @@
 import { Base } from "./base.js";
-import { isBytes, Writer } from "../base/bytes.js";
+import { isBytes, type Reader, Writer } from "../base/bytes.js";
 import type { Batch } from "./change.js";
-import { readLeaf } from "./column.js";
+import { readLeaf, sizeAhead } from "./column.js";
 import type { AssignOptions } from "./schema.js";
 import { Listeners } from "../base/listeners.js";
 import { type Splice, spliced } from "./splice.js";
@@ -49,14 +49,19 @@ export class TextField extends Base<string> {
     return this.current();
   }
 
+  /** @internal */
+  decode(from: Reader, length: number): string {
+    return from.text(length);
+  }
+
   /** The length of the text. */
   get length(): number {
-    return this.ask(seam.size);
+    return sizeAhead(this) ?? this.ask(seam.size);
   }
 
   /** A part of the text, as `slice` of a string. */
   slice(start?: number, end?: number): string {
-    return this.current().slice(start, end);
+    return this.toString().slice(start, end);
   }
 
   /** Inserts text before the character at position `at`. */
@@ -183,7 +188,7 @@ export class TextField extends Base<string> {
   /** @internal */
   override make(last: string | undefined): string {
     // Asking for the length also takes in what has arrived.
-    const { length } = this;
+    const length = this.ask(seam.size);
     if (last) this.core.wasRead(length / LETTERS_PER_ITEM);
     const [{ era }, mirror] = [this.core, this.#mirror];
     let text = mirror?.era === era ? mirror.since.reduce(spliced, mirror.text) : undefined;

@@ -51,7 +51,7 @@ export function keysOf<K, V>(tree: Tree<K, V>): K[] {
 
 /** The values, in a new array. */
 export function valuesOf<K, V>(tree: Tree<K, V>): V[] {
-  return [...leaves(tree)].flatMap(({ items }) => items);
+  return tree.isLeaf ? (tree.items.slice() as V[]) : ([] as V[]).concat(...(tree.items as Tree<K, V>[]).map(valuesOf));
 }
 
 /** The nodes that replace this one: none, one or two. */

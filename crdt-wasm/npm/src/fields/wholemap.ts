@@ -1,5 +1,4 @@
-import { readValue } from "../base/values.js";
-import { answerOf, seam } from "../ffi/wasm.js";
+import { seam } from "../ffi/wasm.js";
 import { ItemData } from "./plain/assign.js";
 import { MapField } from "./map.js";
 import type { Plain } from "./schema.js";
@@ -42,11 +41,5 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
   /** @internal */
   override lacks(key: string | number): boolean {
     return this.readKey(key as K) === undefined;
-  }
-
-  /** @internal */
-  override readKeys(): K[] {
-    const from = this.reach((handle) => answerOf(seam.read(this.core.doc, handle)));
-    return Array.from({ length: from.u32() }, () => readValue(from)).filter((key) => this.takes(key));
   }
 }

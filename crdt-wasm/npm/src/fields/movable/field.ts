@@ -6,12 +6,13 @@ import { type Move, movedId } from "../../ffi/moves.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import { ItemData } from "../plain/assign.js";
 import type { Base } from "../base.js";
-import { forgetIndexes, lookUp, Question, readingAhead } from "../column.js";
+import { forgetIndexes, lookUp, sizeAhead, UNREAD } from "../column.js";
 import { Entries } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
 import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
-import { Outline, type Row, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
+import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
+import { Table } from "../table.js";
 import type { TreeData } from "./data.js";
 import { Top, TreeAction, TreeQuestion } from "../../ffi/tables.js";
 
@@ -20,6 +21,14 @@ export type TreeParent = TreeTop | (string & {});
 
 const isId = (id: string) => /^[0-9a-f]{32}:[1-9]\d*$/.test(id) && counterOf(id) <= 2 ** 48;
 const CODES: Record<TreeTop, Top> = { root: Top.Root, bin: Top.Bin, strays: Top.Strays };
+
+/** Where a node stands. A top has only children. */
+interface Place {
+  readonly parent?: string;
+  readonly top?: TreeTop;
+  readonly index?: number;
+  readonly children: string[];
+}
 
 function readParent(from: Reader): string {
   const code: Top = from.byte();
@@ -34,12 +43,10 @@ function readParent(from: Reader): string {
  */
 export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   #outline: Outline<S> | undefined;
-  /** The places alone: walking the tree does not read what the nodes hold. */
-  #places: Outline<undefined> | undefined;
 
   /** The number of nodes, with those in the bin and the strays. */
   get size(): number {
-    return this.ask(seam.size);
+    return sizeAhead(this) ?? this.ask(seam.size);
   }
 
   /** Whether a node exists. It may be in the bin. */
@@ -55,8 +62,8 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** The ids of the children, in order. */
   children(parent: TreeParent = "root"): readonly string[] {
-    const row = this.#rowAhead(parent);
-    if (row) return row.below.map(({ id }) => id);
+    const place = lookUp(this, parent);
+    if (place && place !== UNREAD) return place.children.slice();
 
     const [from, ids] = [this.#read(TreeQuestion.Children, parent), [] as string[]];
     while (!from.done) ids.push(readId(from));
@@ -65,57 +72,50 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** Returns the parent of a node, or `undefined` if the node does not exist. */
   parentOf(id: string): TreeParent | undefined {
-    return this.#rowAhead(id)?.up?.id ?? this.#placeOf(id)?.parent;
-  }
-
-  /** Returns the place of a node or a top once many have been asked for in a series. */
-  #rowAhead(id: string): Readonly<Row<undefined>> | undefined {
-    const tree = readingAhead(this);
-    if (!tree?.columns.below(Question.Order).isDue(id)) return undefined;
-    tree.#places ??= new Outline({
-      readAll: () => [...tree.#readPlaces(), []],
-      placeOf: (node) => tree.#placeOf(node),
-      look: () => undefined,
-    });
-    return tree.#places.find(id);
-  }
-
-  #readPlaces(): [ids: string[], parents: string[]] {
-    this.core.wasRead(this.size);
-    return this.#descendants(TOPS);
+    return this.#find(id)?.parent;
   }
 
   /** The index of a node among its siblings, or −1 if it does not exist. */
   indexOf(id: string): number {
-    return this.#isId(id) ? (lookUp<number>(this, id) ?? -1) : -1;
-  }
-
-  /** @internal The index of each node. */
-  override readColumn(): [ids: string[], indexes: number[]] {
-    const [ids, parents] = this.#descendants(TOPS);
-    const counts = new Map<string, number>();
-    const indexes = parents.map((parent) => {
-      const index = counts.get(parent) ?? 0;
-      counts.set(parent, index + 1);
-      return index;
-    });
-    return [ids, indexes];
-  }
-
-  /** @internal Asks the wasm for the index of a node. */
-  readKey(id: string): number | undefined {
-    return this.#placeOf(id)?.index;
+    return this.#find(id)?.index ?? -1;
   }
 
   /** Returns whether a node is under the root, the bin or the strays, or `undefined` if the node does not exist. */
   topOf(id: string): TreeTop | undefined {
-    let row = this.#rowAhead(id);
-    if (row?.up) {
-      while (row.up) row = row.up;
-      return row.id as TreeTop;
-    }
+    const place = this.#find(id);
+    return place?.parent === undefined ? undefined : (place.top ?? (readParent(this.#read(TreeQuestion.Top, id)) as TreeTop));
+  }
 
-    return this.has(id) ? (readParent(this.#read(TreeQuestion.Top, id)) as TreeTop) : undefined;
+  #find(id: string): Partial<Place> | undefined {
+    const place = typeof id === "string" ? lookUp(this, id) : UNREAD;
+    return place === UNREAD ? this.#placeOf(id) : place;
+  }
+
+  /** @internal */
+  readTable(): Table<string, Place> {
+    return this.readContent();
+  }
+
+  /** @internal The places of the tops and of all nodes. Parents come before their children, and siblings in order. */
+  decode(from: Reader): Table<string, Place> {
+    const ids: string[] = [];
+    const places: Place[] = [];
+    for (const top of TOPS) {
+      // The indexes of the top and of the nodes that lead from it to the last one.
+      const way = [ids.length];
+      ids.push(top);
+      places.push({ children: [] });
+      for (const end = from.u32() + from.at; from.at < end; ) {
+        const id = readId(from);
+        const depth = from.u32();
+        const above = way[depth] as number;
+        const index = (places[above] as Place).children.push(id) - 1;
+        way[depth + 1] = ids.length;
+        ids.push(id);
+        places.push({ parent: ids[above] as string, top, index, children: [] });
+      }
+    }
+    return new Table(ids, places);
   }
 
   /**
@@ -247,21 +247,14 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     return from && !from.done ? { parent: readParent(from), index: from.u32() } : undefined;
   }
 
-  #descendants(tops: readonly string[]): [ids: string[], parents: string[]] {
-    const [ids, parents]: [string[], string[]] = [[], []];
-    for (const top of tops) {
-      for (const from = this.#read(TreeQuestion.Descendants, top), way = [top]; !from.done; ) {
-        const [id, depth] = [readId(from), from.u32()];
-        parents.push(way[depth] as string);
-        ids.push((way[depth + 1] = id));
-      }
-    }
-    return [ids, parents];
+  #descendants(): [ids: string[], parents: string[]] {
+    const { keys, values = [] } = this.readTable();
+    return [keys.filter((_, at) => values[at]?.parent), values.flatMap(({ parent }) => parent ?? [])];
   }
 
   /** @internal */
   readIds(): string[] {
-    return this.#descendants(TOPS)[0];
+    return this.#descendants()[0];
   }
 
   /** @internal */
@@ -271,14 +264,12 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     super.note(id);
     forgetIndexes(this);
     this.#outline?.note(id);
-    this.#places?.note(id);
   }
 
   /** @internal */
   override drop(): void {
     super.drop();
     this.#outline?.forget();
-    this.#places?.forget();
   }
 
   /** @internal */
@@ -312,7 +303,8 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   override make(last: TreeSnapshot<S> | undefined): TreeSnapshot<S> {
     this.#outline ??= new Outline({
       readAll: () => {
-        const [ids, parents] = this.#readPlaces();
+        this.core.wasRead(this.ask(seam.size));
+        const [ids, parents] = this.#descendants();
         return [ids, parents, this.keepAll(ids)[1]];
       },
       placeOf: (id) => {

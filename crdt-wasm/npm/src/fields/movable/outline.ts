@@ -27,8 +27,7 @@ export interface Source<S> {
   look(id: string): S;
 }
 
-/** @internal */
-export interface Row<S> {
+interface Row<S> {
   readonly id: string;
   up: Row<S> | undefined;
   data: S;
@@ -72,12 +71,6 @@ export class Outline<S> {
     }
     const tops = TOPS.map((top) => [top, this.#row(top).node?.children] as const);
     return last && tops.every(([top, nodes]) => last[top] === nodes) ? last : (Object.freeze(Object.fromEntries(tops)) as TreeSnapshot<S>);
-  }
-
-  /** Returns a node or a top, with its parent and its children. */
-  find(id: string): Readonly<Row<S>> | undefined {
-    if (this.#changed?.size !== 0) this.snapshot(undefined);
-    return this.#rows.get(id);
   }
 
   #row(id: string): Row<S> {

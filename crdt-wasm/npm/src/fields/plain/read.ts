@@ -1,5 +1,5 @@
 // Plain data and paths, as crdt-core gives them.
-import { type Reader, Writer } from "../../base/bytes.js";
+import type { Reader } from "../../base/bytes.js";
 import { byCodePoint, readValue, type Value } from "../../base/values.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
@@ -161,23 +161,13 @@ function passChecks(type: AnyType, snapshots: readonly unknown[]): boolean {
 /** Reads the snapshots of all entries at once. Returns nothing if they need their objects, as a failed check does for its notice. */
 export function readSnapshots(container: Base<unknown>, ids: Key[] | undefined): [Key[], unknown[]] | undefined {
   const type = container.type.item as AnyType;
-  const all = isFlat(type) ? readEntries(container, ids, type, []) : undefined;
+  const all = isFlat(type) ? readEntries(container, ids, type) : undefined;
   return all && passChecks(type, all[1]) ? all : undefined;
 }
 
-/**
- * Reads one place in all entries of a list, tree or map with one call, and makes no objects for them. `names` lead to it through
- * structs. A list or a tree has to give its `ids`, while the keys of a map come with the answer.
- */
-export function readEntries(container: Base<unknown>, ids: Key[] | undefined, type: AnyType, names: readonly Uint8Array[]): [Key[], unknown[]] {
-  const path = new Writer(Infinity);
-  path.byte(names.length);
-  for (const name of names) {
-    path.byte(StepType.Field);
-    path.block(name);
-  }
-
-  const from = container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle, path.done())));
+/** A list or a tree has to give its `ids`, while the keys of a map come with the answer. */
+function readEntries(container: Base<unknown>, ids: Key[] | undefined, type: AnyType): [Key[], unknown[]] {
+  const from = container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle)));
   const keys: Key[] = [];
   const values: unknown[] = [];
   while (!from.done) {

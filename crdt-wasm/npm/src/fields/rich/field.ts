@@ -1,8 +1,9 @@
 import { keepUnwrapped } from "../../base/foreign.js";
-import { isBytes, utf8 } from "../../base/bytes.js";
+import { isBytes, type Reader, utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
 import { seam } from "../../ffi/wasm.js";
 import { Base } from "../base.js";
+import { readLeaf, sizeAhead } from "../column.js";
 import type { AssignOptions } from "../schema.js";
 import type { Splice } from "../splice.js";
 import { Spot } from "../spot.js";
@@ -32,12 +33,22 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** The length of the text. */
   get length(): number {
-    return this.#stored.ask(RichQuestion.Length, this.#flow).u32();
+    return (this.#flow ? undefined : sizeAhead(this)) ?? this.#stored.ask(RichQuestion.Length, this.#flow).u32();
   }
 
   /** The text without its formats. */
   override toString(): string {
+    return this.#flow ? this.readKey() : (readLeaf(this) ?? "");
+  }
+
+  /** @internal */
+  readKey(): string {
     return this.#stored.ask(RichQuestion.Text, this.#flow).restText();
+  }
+
+  /** @internal */
+  decode(from: Reader, length: number): string {
+    return from.text(length);
   }
 
   /** Inserts text. It gets the marks that typing would get there, and then these; `null` removes one. */
