@@ -193,6 +193,20 @@ test("after a rollback, a snapshot takes as many calls for many items as for few
   assert.equal(many, few);
 });
 
+test("the snapshots of a series are parts of the list's snapshot, and forget what was rolled back", () => {
+  const doc = loaded(t.list(t.struct({ steps: t.list(card) })), times(200, (rank) => ({ steps: [cardOf(rank)] })));
+  const { field } = doc.root;
+  const readLast = () => [...field].map(({ steps }) => steps.at(0).more.snapshot()).at(-1);
+  const editAndRead = () => {
+    field.at(-1).steps.at(0).more.votes.increment();
+    assert.equal(readLast(), field.snapshot().at(-1).steps[0].more);
+    assert.equal(readLast().votes, 200);
+    assert.fail("rolled back");
+  };
+  assert.throws(() => doc.edit(editAndRead), /rolled back$/);
+  assert.deepEqual(readLast(), cardOf(199).more);
+});
+
 test("an item that was rolled back stays empty when a later one gets its id", () => {
   const doc = loaded(t.list(card), cards(FEW));
   const { field } = doc.root;
