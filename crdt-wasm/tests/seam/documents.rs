@@ -88,7 +88,7 @@ fn what_is_read_has_the_layout_that_is_promised() {
     let read = |handle| answer(crdt_wasm::read(page.doc, handle));
     assert_eq!(read(page.field(0, "stock", PN_COUNTER)), 3i128.to_le_bytes());
     assert_eq!(read(page.field(0, "open", EW_FLAG)), [1]);
-    assert_eq!(read(page.field(0, "title", LWW)), [&[1, 0, 0, 0][..], &value("Apples"), &[0]].concat());
+    assert_eq!(read(page.field(0, "title", LWW)), [&[1, 0, 0, 0][..], &value("Apples")].concat());
     let texts = [&[1, 3, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0][..], "abä".as_bytes()].concat();
     assert_eq!(read(page.field(0, "tags", OR_SET)), texts);
     assert_eq!(read(page.field(0, "cart", OR_MAP)), [&[1, 0, 0, 0, 14][..], &value("sku-1")].concat());
