@@ -252,7 +252,7 @@ impl<S: DotStore> AsMut<Self> for Edit<'_, S> {
 /// The dots of all entries in a store, ascending, so that nothing depends on the layout.
 pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<DotRun, 4> {
     let mut dots = SmallVec::new();
-    store.visit(&mut |run, _| dots.push(run));
+    store.visit_dots(&mut |run| dots.push(run));
     order_runs(&mut dots);
     dots
 }

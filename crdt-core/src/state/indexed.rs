@@ -147,12 +147,15 @@ pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<D
     let mut runs = Vec::<DotRun>::new();
     for run in runs_of(dots) {
         // The index may visit one run in several parts, so join those that follow each other at one place.
-        let mut last_place = None;
         held.live.among(&set_of(run), |dots, place| {
-            let is_same_place = last_place.replace(place.clone()).as_ref() == Some(place);
-            match runs.last_mut().filter(|run| is_same_place && run.last().counter() + 1 == dots.first().counter()) {
-                Some(run) => *run = DotRun::known(run.first(), run.len() + dots.len()),
-                None => runs.push(dots),
+            let is_continued = |run: &DotRun| {
+                run.first().replica() == dots.first().replica()
+                    && run.last().counter() + 1 == dots.first().counter()
+                    && held.live.get(run.last()).as_deref() == Some(place)
+            };
+            match runs.last_mut() {
+                Some(run) if is_continued(run) => *run = DotRun::known(run.first(), run.len() + dots.len()),
+                _ => runs.push(dots),
             }
         });
     }

@@ -66,7 +66,7 @@ pub(crate) struct Context {
     /// The outermost whole item or node on the path that is gone. Apart from the tags, all its entries have the
     /// same context.
     pub(crate) gone: Option<Dot>,
-    /// The dots of that item in the store of removed entries, if the query was given one.
+    /// The dots of that item in the store of removed entries, if the query was given one and there are no tags.
     pub(crate) alike: DotSet,
     /// Whether the entry lies in a plain item whose insertion is gone. Even a hidden entry keeps such an item there.
     pub(crate) keeps_item: bool,

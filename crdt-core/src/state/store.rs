@@ -219,6 +219,12 @@ pub trait DotStore: Default + Clone + 'static {
     /// one run.
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place));
 
+    /// Like [`visit`](Self::visit), without the places. A store that has to allocate them can save that.
+    #[doc(hidden)]
+    fn visit_dots(&self, visit: &mut dyn FnMut(DotRun)) {
+        self.visit(&mut |dots, _| visit(dots));
+    }
+
     /// Makes room for about `additional` more entries, if the store can make use of that.
     fn reserve(&mut self, _additional: usize) {}
 

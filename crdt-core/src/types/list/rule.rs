@@ -17,7 +17,6 @@ use crate::clock::dot_set::DotSet;
 use crate::collections::slab::SlotId;
 use crate::state::query::{Near, Query, Removal};
 use crate::state::store::{DotStore, Removable};
-use crate::types::item_place::ItemPlace;
 use crate::types::json::tuple::tuple_len;
 use crate::types::sequence::{Branch, Name};
 
@@ -135,15 +134,17 @@ impl<M: Removable> Items<M> {
             _ => return,
         };
 
-        let mut add = |dots, (_, place)| match query {
-            Query::Reveal(reveal) => reveal.add(dots, matches!(place, ItemPlace::Data(_))),
+        let mut add = |dots, is_data| match query {
+            Query::Reveal(reveal) => reveal.add(dots, is_data),
             Query::Removal(Removal { dependents: found, .. }) | Query::Near(Near { found, .. }) => {
                 found.insert_dots(dots);
             }
             _ => {}
         };
         if is_all_items {
-            self.visit(&mut add);
+            for (slot, _) in self.items.slots() {
+                self.visit_item(slot, &mut add);
+            }
         } else if let Some(slot) = self.find(item) {
             self.visit_item(slot, &mut add);
         }

@@ -127,14 +127,14 @@ impl<K: Name> MarkedKeys for Nodes<K> {
         if kind != Kind::Record
             && let Some(value) = self.stored(key, kind)
         {
-            value.visit(&mut |dots, _| visit(dots));
+            value.visit_dots(visit);
         }
 
         // The struct under the key has the marks of all kinds, and may itself be a value.
         let Some(Node::Record(record)) = self.stored(key, Kind::Record) else { return };
         for (_, name, field) in record.nodes.slots() {
             if name.mark(field.kind()).map_or(Kind::Record, |mark| mark.kind) == kind {
-                field.visit(&mut |dots, _| visit(dots));
+                field.visit_dots(visit);
             }
         }
     }

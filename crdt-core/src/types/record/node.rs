@@ -333,6 +333,15 @@ common_kinds! {
 }
 
 impl Node {
+    /// See [`DotStore::visit_dots`].
+    pub(crate) fn visit_dots(&self, visit: &mut dyn FnMut(DotRun)) {
+        match self {
+            Node::Record(record) => (**record).visit_dots(visit),
+            Node::OrMap(map) => (**map).visit_dots(visit),
+            node => node.visit(&mut |dots, _| visit(dots)),
+        }
+    }
+
     /// Passes the rows in `built`, which are the data of new items or keys, down to the container that they are for.
     /// `way` is an entry whose path leads there, and `depth` is the number of levels that are left. `visit` gets the
     /// dots and places of the added entries.

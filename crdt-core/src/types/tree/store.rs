@@ -24,12 +24,12 @@ use crate::types::item_place::ItemPlace;
 const DOT_WEIGHT: usize = 24;
 
 impl<M: Removable> Forest<M> {
-    /// Visits the entries of one node, its births first.
-    pub(super) fn visit_node(&self, node: SlotId, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
+    /// Visits the dots of one node, its births first, and says which are those of its data.
+    pub(super) fn visit_node(&self, node: SlotId, visit: &mut dyn FnMut(DotRun, bool)) {
         for edge in self.graph.edges_of(node) {
-            visit(self.graph.dot(edge).into(), (node, self.place_of(edge)));
+            visit(self.graph.dot(edge).into(), false);
         }
-        self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, ItemPlace::Data(place))));
+        self.data[node.index()].visit_dots(&mut |dots| visit(dots, true));
     }
 
     /// Visits the dots of the birth and the moves of a node, if it exists.
@@ -140,9 +140,7 @@ impl<M: Removable> Forest<M> {
             // at most `going` entries, so with more births than that the node stays.
             Query::Reveal(reveal) if is_birth && !has_birth(reveal.going) => {
                 if let Some(node) = node {
-                    self.visit_node(node, &mut |dots, (_, place)| {
-                        reveal.add(dots, matches!(place, ItemPlace::Data(_)))
-                    });
+                    self.visit_node(node, &mut |dots, is_data| reveal.add(dots, is_data));
                 }
                 for node in self.shape().dependents(graph, id) {
                     reveal.others.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
@@ -295,7 +293,10 @@ impl<M: Removable> DotStore for Forest<M> {
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
         for (node, _) in self.graph.nodes.slots() {
-            self.visit_node(node, visit);
+            for edge in self.graph.edges_of(node) {
+                visit(self.graph.dot(edge).into(), (node, self.place_of(edge)));
+            }
+            self.data[node.index()].visit(&mut |dots, place| visit(dots, (node, ItemPlace::Data(place))));
         }
     }
 
