@@ -12,6 +12,7 @@ pub(crate) mod error;
 mod graphemes;
 mod ids;
 pub(crate) mod matching;
+pub(crate) mod outline;
 pub(crate) mod parent;
 pub(crate) mod resemblance;
 mod resolve;

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! fill        := handle u32 · path · has places u8 · has JSON u8 · description bytes      the path leads on from the handle
-//! description := path · outline u8 · is content u8 · tag u8 · index u32 · first dot · rows bytes · starts bytes · items bytes
+//! description := path · is content u8 · tag u8 · index u32 · first dot · rows bytes · starts bytes · items bytes
 //! starts      := (offset u32 · dots u32 · is only JSON u8)*      of each row
 //! items       := u32*      the dots before each item, at any depth
 //! ```
@@ -17,7 +17,7 @@ use crdt_sync::crdt_core::clocks::Dot;
 use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::dot_store::DotStore as _;
 use crdt_sync::crdt_core::internal::{
-    EditOptions, Op, Outline, Patch, Report, Reporting, Rows, Stored, Sweep, Tag, View, Write, Writing,
+    EditOptions, Op, Outline, Patch, Report, Reporting, Rows, Stored, Sweep, Tag, View, Watched, Write, Writing,
 };
 use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::types::tree::Parent;
@@ -32,9 +32,6 @@ use crate::convert::{self, In, Out};
 use crate::handle::Handles;
 use crate::replica::{Doc, EditMode};
 use crate::seam::{bytes, with_overwrites};
-
-/// The outlines by their numbers in a description.
-const OUTLINES: [Outline; 4] = [Outline::Nothing, Outline::Items, Outline::ItemsAndValues, Outline::All];
 
 /// Up to so many outlined rows, a report is smaller than a description.
 const FEW_ROWS: usize = 4;
@@ -61,9 +58,10 @@ pub(crate) struct Fill {
 pub fn expand_fill(doc: u32, description: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with_overwrites(doc, |doc| {
-            let fill = Fill::read(doc.shape.clone(), In::new(description))?;
+            let outline = doc.fill_outline().unwrap_or(Outline::Nothing);
+            let fill = Fill::read(doc.shape.clone(), outline, In::new(description))?;
             let mut batch = Batch::new(doc.seed);
-            batch.add(fill.report(doc.seed), Removes::Nothing, fill.outline);
+            batch.add(fill.report(doc.seed), Removes::Nothing, &fill.outline);
             batch.end().write_sections(&doc.handles, out);
             Ok(())
         })
@@ -135,13 +133,21 @@ impl Doc {
             created.extend(rows.ids(first));
         }
 
-        if let Some(outline) = self.next_outline() {
+        if let Some(outline) = self.fill_outline() {
             let path = path.clone();
             let rows = rows.clone();
             let is_content = matches!(op, Op::Fill(_));
             self.batch.add_fill(Fill { root, path, outline, is_content, index, first, rows });
         }
         Ok(true)
+    }
+
+    /// Returns what the report of a fill leaves out, or `None` if nobody wants one. It names each row, however many.
+    fn fill_outline(&self) -> Option<Outline> {
+        match &self.outline {
+            Some(Outline::Coarse) => Some(Outline::AllBut(Watched::default())),
+            outline => outline.clone(),
+        }
     }
 
     /// Returns the number of items of the list or the array at a path.
@@ -171,11 +177,7 @@ impl Fill {
     /// Returns whether its report leaves out the content of the rows.
     fn is_outlined(&self) -> bool {
         let tag = self.rows.tag();
-        match self.outline {
-            Outline::Nothing => false,
-            Outline::Items => tag.has_ids(),
-            _ => tag.has_ids() || tag.is_whole(),
-        }
+        self.outline.is_some() && (tag.has_ids() || tag.is_whole() && !self.outline.watches_keys())
     }
 
     /// Returns whether its report is smaller than its description, which has all content.
@@ -223,7 +225,7 @@ impl Fill {
         let write = (vec![Step::Field(String::new())], Op::Rows(Parent::Root, 0, self.rows.clone()));
 
         // With the same writer and counter, the items get the ids that they have in the real document.
-        let reporting = Some(Reporting { outline: self.outline, is_in_order: true, has_paths: false });
+        let reporting = Some(Reporting { outline: self.outline.clone(), is_in_order: true, has_paths: false });
         let options = EditOptions { reporting, has_entries: false, has_removed: false, unchecked_max: usize::MAX };
         let mut writer = Writer::resume(self.first.replica(), self.first.counter() - 1);
         let writing = Writing::new(&root, &write, Timestamp::default(), Sweep::Never);
@@ -261,7 +263,6 @@ impl Fill {
 
         let description = out.later();
         out.path(&self.path);
-        out.u8(OUTLINES.iter().position(|outline| *outline == self.outline).unwrap_or(0) as u8);
         out.u8(self.is_content.into());
         out.u8(self.rows.tag().0);
         out.u32(self.index);
@@ -283,10 +284,9 @@ impl Fill {
     }
 
     /// Decodes a description that [`write`](Self::write) has encoded and JavaScript passes back to have it expanded.
-    fn read(root: Rc<Shape>, mut from: In<'_>) -> Result<Self, Code> {
+    fn read(root: Rc<Shape>, outline: Outline, mut from: In<'_>) -> Result<Self, Code> {
         let path = from.path()?;
-        let [outline, is_content, tag] = convert::array(from.raw(3)?)?;
-        let outline = *OUTLINES.get(usize::from(outline)).ok_or(Code::BadBytes)?;
+        let [is_content, tag] = convert::array(from.raw(2)?)?;
         let index = from.u32()?;
         let first = from.dot()?;
         let rows = Rows::new(Tag(tag), from.bytes()?.to_vec()).ok_or(Code::BadBytes)?;

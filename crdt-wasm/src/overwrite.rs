@@ -324,7 +324,7 @@ impl Doc {
         let fresh = Overwrites { needs_report: true, ..Overwrites::default() };
         let Overwrites { made, targets, ways, .. } = core::mem::replace(&mut self.overwrites, fresh);
         // Without an outline, nobody wants a report.
-        let Some(outline) = self.outline else { return };
+        let Some(outline) = self.outline.clone() else { return };
         for (Overwrite { before: (_, before), after: (_, after), .. }, target) in made.into_iter().zip(targets) {
             let mut path = self.path_of_way(target.handle, &ways[target.way]).expect("the way was followed");
             if !target.in_json.is_empty() {
@@ -334,7 +334,7 @@ impl Doc {
                 let [before, after] = [before, after].map(|value| Observed::Values([value].into()));
                 let mut report = Report::default();
                 report.changes.push(Change { before, after, ..change::at(path) });
-                self.batch.add_at(target.turn, report, Removes::Nothing, outline);
+                self.batch.add_at(target.turn, report, Removes::Nothing, &outline);
             }
         }
     }

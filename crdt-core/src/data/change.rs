@@ -17,22 +17,6 @@ use crate::clock::dot::Dot;
 use crate::collections::sort::Sort as _;
 use crate::data::parent::Parent;
 
-/// The things that are reported as one change, without a change for each place in them.
-#[doc(hidden)]
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Debug)]
-#[non_exhaustive]
-pub enum Outline {
-    /// Every place is reported.
-    Nothing,
-    /// Items of lists and nodes of trees that the state has never seen.
-    Items,
-    /// Those, and the values of whole maps whose keys were absent.
-    ItemsAndValues,
-    /// All items, nodes, values and created keys that come or go, also by an undo. If one goes and comes again, the
-    /// report says only that its place was written.
-    All,
-}
-
 /// The path from the root of a state to a place in it: field names, map keys, list items and set elements.
 pub type Path = Vec<Step>;
 

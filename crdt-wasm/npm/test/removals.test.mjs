@@ -13,6 +13,10 @@ const SIZES = [
 const BLOCKS_MAX = 150;
 /** The most instructions, as a share of those that a listener of every cell causes. */
 const SHARE_MAX = 0.8;
+/** The most instructions with a subscriber inside one row, as a multiple of those without. That row may cost ten. */
+const INSIDER_MAX = 1.25;
+/** The most blocks of JavaScript for a large undo that nobody listens to, however many rows it has. */
+const UNHEARD_BLOCKS_MAX = 1_000;
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
 const row = t.struct({ cells: t.map(t.lwwRegister()), note: t.text() });
@@ -83,6 +87,15 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
         context.diagnostic(line);
         assert.ok(share <= SHARE_MAX && blocksPerRow <= BLOCKS_MAX, line);
       }
+
+      // A subscriber of one cell needs the cells of its own row only.
+      const inside = costsOf(size, (table) => first(table).cells.get("c0").subscribe(() => {}));
+      for (const [step, { instructions }] of Object.entries(inside)) {
+        const multiple = instructions / byRow[step].instructions;
+        const line = `${step}: ${multiple.toFixed(2)} times the instructions with a subscriber of a cell`;
+        context.diagnostic(line);
+        assert.ok(multiple <= INSIDER_MAX, line);
+      }
     });
   }
 
@@ -102,6 +115,46 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
     history.undo();
     assert.deepEqual(new Set(heard), new Set([["a", 1], [{ insert: "soon" }]]));
   });
+
+  test(`a subscriber inside a row of a ${name} still hears of it after all others have left`, () => {
+    const doc = open();
+    const { table } = doc.root;
+    table.assign(dataOf([{ cells: { a: 1, b: 2, c: 3 } }]));
+
+    const heard = [];
+    const { cells } = first(table);
+    const [, ...others] = ["a", "b", "c"].map((key) => cells.get(key).subscribe(() => heard.push(key)));
+    for (const unsubscribe of others) unsubscribe();
+
+    table.clear();
+    assert.deepEqual(heard, ["a"]);
+  });
+
+  for (const rows of [1_100, 2_200]) {
+    test(`without a subscriber, the removal and return of ${rows} rows of a ${name} is one change`, () => {
+      const doc = createDoc({ schema: { table: type, other: t.struct({ title: t.text() }) }, documentId: "d" });
+      const { table, other } = doc.root;
+      table.assign(dataOf(times(rows, () => ({ note: "soon" }))));
+      const history = doc.undo();
+      const { note } = first(table);
+      const untouched = other.snapshot();
+      assert.equal(note.snapshot(), "soon");
+
+      doc.edit(() => {
+        table.clear();
+        assert.equal(note.snapshot(), "");
+      });
+      for (const [direction, expected] of [
+        ["undo", "soon"],
+        ["redo", ""],
+      ]) {
+        const { blocks } = costOf(() => history[direction]());
+        assert.ok(blocks <= UNHEARD_BLOCKS_MAX, `${direction}: ${blocks} blocks`);
+        assert.equal(note.snapshot(), expected);
+      }
+      assert.equal(other.snapshot(), untouched);
+    });
+  }
 }
 
 for (const kind of ["map", "wholeMap"]) {

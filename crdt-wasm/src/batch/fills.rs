@@ -118,7 +118,7 @@ impl Batch {
 
         let turn = self.take_turn();
         if fill.has_short_report() || fill.adds_keys() && self.has_reported_keys_of(&fill) {
-            self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
+            self.add_at(turn, fill.report(self.seed), Removes::Nothing, &fill.outline);
         } else {
             self.fills.all.push(Some((turn, fill)));
         }
@@ -166,7 +166,7 @@ impl Batch {
         let Some((turn, fill)) = self.fills.all[number].take() else { return };
         let places_before = self.places.len();
         let unannounced_before = self.unannounced_places.len();
-        self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
+        self.add_at(turn, fill.report(self.seed), Removes::Nothing, &fill.outline);
         if let Some(altered) = &mut self.altered {
             altered.push(Altered::Fill { number, turn, fill: Box::new(fill) });
         }

@@ -17,7 +17,6 @@ pub(crate) struct Mark {
     pub(super) written: usize,
     pub(super) fills: usize,
     altered: usize,
-    has_removed: bool,
 }
 
 /// A part of the report, as it was before an edit altered it.
@@ -49,7 +48,6 @@ impl Batch {
             written: self.written.len(),
             fills: self.fills.len(),
             altered: self.altered.get_or_insert_default().len(),
-            has_removed: self.has_removed,
         }
     }
 
@@ -88,6 +86,5 @@ impl Batch {
         self.written.truncate(mark.written);
         self.announced_written = self.announced_written.min(mark.written);
         self.fills.truncate(mark, self.seed);
-        self.has_removed = mark.has_removed;
     }
 }

@@ -1,10 +1,12 @@
 //! The exported functions that begin and end a [batch](crate::batch) of edits, and report its changes.
 
+use crdt_sync::crdt_core::changes::Step;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with, with_draft, with_overwrites};
 use super::answer::{bytes, done, number};
 use super::count;
+use crate::convert;
 use crate::replica::Doc;
 use crate::tables::Report;
 use crate::window::Window;
@@ -79,6 +81,19 @@ pub fn changes_so_far(doc: u32) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn set_changes(doc: u32, report: u32) -> f64 {
     done(with_draft(doc, |doc| Ok(doc.set_changes(Report::of(report).unwrap_or(Report::Places)))))
+}
+
+/// Lets `Outlines` report the content of the item or node with this id, or of this key. No bytes take all that back.
+#[wasm_bindgen]
+pub fn watch_inside(doc: u32, name: &[u8], is_key: u32) -> f64 {
+    done(with_overwrites(doc, |doc| {
+        let step = match name {
+            [] => None,
+            key if is_key != 0 => Some(Step::Key(convert::value(key)?)),
+            id => Some(Step::Item { id: convert::dot(id)?, index: None }),
+        };
+        Ok(doc.watch_inside(step))
+    }))
 }
 
 /// Counts the items with changes that `poll` has answered, and those that it will answer next.

@@ -10,7 +10,7 @@ use crate::state::store::DotStore;
 use crate::{Delta, EditError, Writer};
 
 /// What [`Causal::try_edit_with`] makes beside the edit.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct EditOptions {
     /// What its report says. Without this, the report is empty.
     pub reporting: Option<Reporting>,

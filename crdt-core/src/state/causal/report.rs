@@ -34,8 +34,9 @@ use crate::codec::Kind;
 use crate::collections::hash;
 use crate::collections::sort::Sort as _;
 use crate::data::change;
-use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
+use crate::data::change::{Change, Observed, Path, Piece, Splice, Step};
 use crate::data::compose::{self, ItemAt, ListStep};
+use crate::data::outline::Outline;
 use crate::state::edit::{Observer, Outliner};
 use crate::state::indexed::{Indexed, first_entry};
 use crate::state::marks::KeyMark;
@@ -44,6 +45,9 @@ use crate::state::store::DotStore;
 
 /// The number of places up to which a linear search finds one. More get a hash table.
 const SCANNED_MAX: usize = 8;
+
+/// The most places that a report with [`Outline::Coarse`] names.
+const COARSE_MAX: usize = 1_000;
 
 /// The changes of a merge or an edit.
 #[derive(Default, Debug)]
@@ -62,7 +66,7 @@ pub struct Report {
 }
 
 /// The options of a [`Report`].
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Reporting {
     /// The things that are reported without their content.
     pub outline: Outline,
@@ -224,6 +228,11 @@ impl<S: DotStore> Reporter<S> {
         }
     }
 
+    /// Returns whether the report will say only that the root was written, so that nothing more has to be noted.
+    fn has_given_up(&self) -> bool {
+        self.places.len() > COARSE_MAX && matches!(self.wanted.outline, Outline::Coarse)
+    }
+
     /// Returns the place with this path and these kinds, if it was touched before.
     fn find_place(&mut self, path: &[Step], kinds: &[Kind]) -> Option<usize> {
         let Self { places, table, seed, .. } = self;
@@ -283,10 +292,10 @@ impl<S: DotStore> Reporter<S> {
 
         // The value of a whole map has the kind `EwFlag` here, and a created key `DwFlag`.
         let is_key = kind == Kind::DwFlag && KeyMark::of_kinds(&self.places[place].kinds).is_some();
-        let outlines_all = self.wanted.outline == Outline::All;
+        let is_covered = self.wanted.outline.covers(&self.places[place].path);
         if !is_removal && (is_key || matches!(kind, Kind::List | Kind::Tree | Kind::EwFlag)) {
             self.places[place].has_additions = true;
-            self.has_outlined = outlines_all && self.places[place].before == Observed::Absent;
+            self.has_outlined = is_covered && self.places[place].before == Observed::Absent;
             self.has_outlined_keys |= self.has_outlined && is_key;
         }
 
@@ -311,7 +320,7 @@ impl<S: DotStore> Reporter<S> {
 
             // An item that goes with all its content is one change.
             let item = &mut self.places[place];
-            if outlines_all && !item.has_additions && !content.is_empty() && content.is_subset(plan.retired) {
+            if is_covered && !item.has_additions && !content.is_empty() && content.is_subset(plan.retired) {
                 item.is_outlined = true;
                 self.left_out.union_with(&content);
             } else {
@@ -322,7 +331,7 @@ impl<S: DotStore> Reporter<S> {
 
     /// Announces live dots that share a place, and that the open step removes. Those in something outlined are skipped.
     pub(super) fn touch_removed(&mut self, state: &Causal<S>, dots: DotRun, plan: StepPlan<'_>) {
-        if !self.left_out.contains(dots.first()) {
+        if !self.has_given_up() && !self.left_out.contains(dots.first()) {
             self.touch(state, Touch::Removed(dots), &first_entry(&state.held, dots), plan);
         }
     }
@@ -336,8 +345,8 @@ impl<S: DotStore> Reporter<S> {
     /// `is_new`, an entry of its own must have brought it back.
     fn leaves_out(&mut self, place: Option<usize>, is_new: bool) -> bool {
         let Some(place) = place.map(|place| &mut self.places[place]) else { return false };
-        let is_back = self.wanted.outline == Outline::All && place.has_additions;
-        let leaves_out = place.before == Observed::Absent && (is_new || is_back);
+        let has_come = place.before == Observed::Absent && (is_new || place.has_additions);
+        let leaves_out = has_come && self.wanted.outline.covers(&place.path);
         place.is_outlined |= leaves_out && !is_new;
         leaves_out
     }
@@ -368,7 +377,7 @@ impl<S: DotStore> Reporter<S> {
 
         let entry_number = self.entries.len();
         let places_before = self.places.len();
-        let outline = self.wanted.outline;
+        let has_outline = self.wanted.outline.is_some();
         let kind = kinds.last().copied().unwrap_or(S::KIND);
         let mut innermost_item = None;
         let mut is_outlined = false;
@@ -388,12 +397,12 @@ impl<S: DotStore> Reporter<S> {
                     let index = index.take();
 
                     // An outline leaves out what lies inside an item or node, but not that item or node itself.
-                    let may_outline = outline != Outline::Nothing && is_outer_store(list);
+                    let may_outline = has_outline && is_outer_store(list);
                     let is_new = may_outline && !state.seen.contains(*id);
                     let path = &path[..=at];
                     let kinds = &kinds[..=list];
                     if kinds[list] == Kind::Tree {
-                        (is_new || may_outline && outline == Outline::All) && {
+                        may_outline && {
                             let node = self.find_place(path, kinds);
                             self.leaves_out(node, is_new)
                         }
@@ -432,7 +441,7 @@ impl<S: DotStore> Reporter<S> {
                 }
                 // The value of a whole map counts as a flag around its data. If that flag was absent before, the value
                 // is new, and the outline leaves out its content.
-                Step::Key(_) if outline >= Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
+                Step::Key(_) if has_outline => (0..kinds.len()).any(|store| {
                     let path = &path[..=at];
                     if kinds[store] == Kind::EwFlag && is_outer_store(store) {
                         let key = self.find_place(path, &kinds[..=store]);
@@ -634,6 +643,10 @@ impl<S: DotStore> Reporter<S> {
 
     /// Ends the last step, reads all touched places again, and reports those that differ.
     pub(crate) fn finish(mut self, state: &Causal<S>) -> Report {
+        if self.has_given_up() {
+            return Report { unseen: Vec::from([Path::new()]), ..Report::default() };
+        }
+
         // No item is first seen after the last step, so its shifts need no log.
         self.items.clear();
         self.end_step(state);
@@ -730,7 +743,7 @@ impl<S: DotStore> Outliner for Reporter<S> {
 /// Each write of an edit is a step. An observer is called only before a write, so each call first ends the last step.
 impl<S: DotStore> Observer<S> for Reporter<S> {
     fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry) {
-        if self.left_out.contains(dots.first()) {
+        if self.has_given_up() || self.left_out.contains(dots.first()) {
             self.has_outlined = false;
             return;
         }
@@ -742,6 +755,10 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
     }
 
     fn retiring(&mut self, state: &Causal<S>, dots: &DotSet) {
+        if self.has_given_up() {
+            return;
+        }
+
         self.end_step(state);
         let plan = StepPlan { retired: dots, removed_max: dots.len() as usize };
         state.held.live.among(dots, |run, _| self.touch_removed(state, run, plan));
@@ -753,6 +770,10 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
     }
 
     fn merging(&mut self, state: &Causal<S>, dots: DotRun, entries: &Indexed<S>) {
+        if self.has_given_up() {
+            return;
+        }
+
         let retired = &DotSet::new();
         self.end_step(state);
         entries.live.among(&DotSet::from_iter([dots]), |run, place| {

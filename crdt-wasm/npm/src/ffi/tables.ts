@@ -143,12 +143,8 @@ export const enum Report {
   Places = 0,
   Changes = 1,
   Nothing = 2,
-  /** Changes, but a new item is only one. */
-  Items = 3,
-  /** So is the value under a new key of a whole map. */
-  ItemsAndValues = 4,
-  /** So is each item, node or key that comes or goes. */
-  Outlines = 5,
+  /** Changes, but an item, node or key that comes or goes is only one, unless it is watched. */
+  Outlines = 3,
 }
 
 /** What a reader sees at a place, before or after a change. */

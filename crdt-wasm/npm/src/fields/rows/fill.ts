@@ -42,10 +42,9 @@ export class Fill {
     this.hasJson = report.byte() === 1;
     this.description = report.ownBlock();
 
-    // The path and the outline are only for the wasm.
+    // The path is only for the wasm.
     const from = new Reader(this.description);
     readPath(from);
-    from.byte();
 
     this.isContent = from.byte() === 1;
     this.#tag = from.byte();
