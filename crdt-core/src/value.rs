@@ -37,7 +37,7 @@ pub use unreadable::Unreadable;
 /// Every [`Element`] is converted to a `Value` and encoded as one. All Rust integers become the same kind of value,
 /// whatever their width. Values are ordered by kind first. Within a kind, numbers are ordered by size, and texts and
 /// bytes as in Rust.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Value {
     /// No value: `()` and `None`.
@@ -56,6 +56,24 @@ pub enum Value {
     List(Vec<Value>),
     /// Named values, such as the fields of a struct.
     Record(Fields),
+}
+
+impl Clone for Value {
+    // A page would load a derived method in some hundred places.
+    #[cfg_attr(crdt_small, inline(never))]
+    #[cfg_attr(not(crdt_small), inline)]
+    fn clone(&self) -> Self {
+        match self {
+            Self::Null => Self::Null,
+            Self::Bool(bool) => Self::Bool(*bool),
+            Self::Int(int) => Self::Int(*int),
+            Self::Float(float) => Self::Float(*float),
+            Self::Text(text) => Self::Text(text.clone()),
+            Self::Bytes(bytes) => Self::Bytes(bytes.clone()),
+            Self::List(items) => Self::List(items.clone()),
+            Self::Record(fields) => Self::Record(fields.clone()),
+        }
+    }
 }
 
 /// `2` and `2.0` hash alike, so a browser client, which cannot tell them apart, finds either in one lookup.

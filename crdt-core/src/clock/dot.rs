@@ -39,6 +39,7 @@ impl ReplicaId {
     }
 
     /// Makes an id from its 16 bytes.
+    #[cfg_attr(crdt_small, inline(never))]
     #[must_use]
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self::from_u128(u128::from_be_bytes(bytes))
@@ -69,7 +70,9 @@ impl ReplicaId {
     }
 
     /// Returns the 16 bytes of this id.
-    #[inline]
+    // Wasm has no instruction that swaps bytes, so this is long there.
+    #[cfg_attr(crdt_small, inline(never))]
+    #[cfg_attr(not(crdt_small), inline)]
     #[must_use]
     pub const fn to_bytes(self) -> [u8; 16] {
         self.number().to_be_bytes()

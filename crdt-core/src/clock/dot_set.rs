@@ -35,10 +35,19 @@ use rows::Rows;
 /// assert_eq!(seen.version().get(a), 1_000_000);
 /// assert_eq!(seen.version().get(b), 0);                         // b's first event is missing
 /// ```
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct DotSet {
     /// None of them is empty.
     rows: Rows,
+}
+
+impl Clone for DotSet {
+    // A page would load a derived method in over a hundred places.
+    #[cfg_attr(crdt_small, inline(never))]
+    #[cfg_attr(not(crdt_small), inline)]
+    fn clone(&self) -> Self {
+        Self { rows: self.rows.clone() }
+    }
 }
 
 impl DotSet {
