@@ -314,3 +314,27 @@ fn a_followed_state_is_compared_again_when_a_dot_names_another_entry() {
     assert_eq!(bytes, archive.encode());
     assert_eq!([first, second].map(|id| archive.view(id).unwrap()), [written("abc").state, replica.state]);
 }
+
+#[test]
+fn a_version_that_moves_to_another_archive_hides_no_later_clash() {
+    for is_decoded in [false, true] {
+        let mut replica = written("abc");
+        let mut stored = Archive::new();
+        save(&mut stored, &replica);
+        let mut early = Archive::new();
+        let (_, bytes) = early.save_followed(&replica.state, None, 0, Retention::default()).unwrap();
+
+        // A decoded archive follows no state yet, so it may get any.
+        if is_decoded {
+            early = Archive::decode(&bytes).unwrap();
+            replica = written("xyz");
+        } else {
+            replica.state.merge(written("xyz").state.to_delta());
+        }
+        stored.save_newest_of(&mut early, Some("moved"), 0, Retention::default()).unwrap();
+
+        let moved = stored.versions().last().unwrap().id;
+        assert_eq!(stored.view(moved).unwrap(), written("abc").state);
+        assert_eq!(stored.clashes_of_followed(moved, &replica.state).len(), "xyz".len() as u64);
+    }
+}

@@ -12,6 +12,8 @@ const MANY = 50_000;
 const EDITS = 10;
 const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag() });
 
+const cardsOf = (count) => Array.from({ length: count }, (_, nth) => ({ title: `card ${nth}`, done: nth % 2 === 0 }));
+
 /** How to fill each container with cards, and how to make the nth edit. */
 const BOARDS = {
   list: {
@@ -40,12 +42,16 @@ async function costOf(call) {
 
 async function costsAmong(count, { type, fill, edit }) {
   using doc = createDoc({ schema: { cards: type } });
-  fill(doc.root.cards, Array.from({ length: count }, (_, nth) => ({ title: `card ${nth}`, done: nth % 2 === 0 })));
+  fill(doc.root.cards, cardsOf(count));
   const versions = await openVersions(doc, { store: memoryStore() });
-  const { id } = await versions.save("first");
+  let id;
+  const firstSave = await costOf(async () => ({ id } = await versions.save("first")));
+  const firstEncode = await costOf(() => doc.encode());
   for (let nth = 0; nth < EDITS; nth++) edit(doc.root.cards, nth);
 
   return {
+    firstSave,
+    firstEncode,
     encode: await costOf(() => doc.encode()),
     diff: await costOf(async () => assert.ok((await versions.diff(id)).length >= EDITS - 1)),
     save: await costOf(() => versions.save("second")),
@@ -65,8 +71,35 @@ for (const [name, board] of Object.entries(BOARDS)) {
       }
     }
     assert.ok(many.save.blocks <= 2 * few.save.blocks, `save: ${many.save.blocks} blocks, and ${few.save.blocks} among few`);
-    for (const { save, encode } of [few, many]) {
+    for (const { save, encode, firstSave, firstEncode } of [few, many]) {
       assert.ok(save.instructions <= 2 * encode.instructions, `save: ${save.instructions} instructions, and ${encode.instructions} to encode`);
+      // The first save also clones the document, which takes a little more than to encode it.
+      assert.ok(firstSave.instructions <= 2.3 * firstEncode.instructions, `first save: ${firstSave.instructions} instructions, and ${firstEncode.instructions} to encode`);
     }
+  });
+}
+
+for (const count of [FEW, 10 * FEW]) {
+  test(`after a reload, the versions of ${count} cards are decoded and compared once`, async (context) => {
+    const { type, fill, edit } = BOARDS.list;
+    const store = memoryStore();
+    using before = createDoc({ schema: { cards: type } });
+    fill(before.root.cards, cardsOf(count));
+    const { id } = await (await openVersions(before, { store })).save("first");
+
+    using doc = createDoc({ schema: { cards: type }, documentId: before.documentId, initial: await before.encode() });
+    const versions = await openVersions(doc, { store });
+    const { instructions: encode } = await costOf(() => doc.encode());
+    const assertEncodes = async (encodesMax, what, call) => {
+      const encodes = (await costOf(call)).instructions / encode;
+      context.diagnostic(`${what}: ${encodes.toFixed(1)} encodings`);
+      assert.ok(encodes <= encodesMax, `${what} takes as much as ${encodes} encodings`);
+    };
+
+    for (let nth = 0; nth < EDITS; nth++) edit(doc.root.cards, nth);
+    await assertEncodes(13.5, "the first save", () => versions.save("second"));
+    await assertEncodes(2, "the next save", () => versions.save("third"));
+    const bytes = await versions.encode(id);
+    await assertEncodes(6, "a diff with bytes", () => versions.diff(bytes));
   });
 }
