@@ -22,6 +22,8 @@ pub mod tcp;
 pub(crate) mod trust;
 #[cfg(feature = "websocket")]
 pub mod websocket;
+#[cfg(feature = "tcp")]
+pub(crate) mod woken;
 
 use std::time::Duration;
 
@@ -33,6 +35,15 @@ pub(crate) const FAREWELL_WITHIN: Duration = Duration::from_secs(2);
 
 /// The timeout for sending one frame to a peer.
 pub(crate) const WRITE_WITHIN: Duration = Duration::from_secs(30);
+
+/// Gives a write [`WRITE_WITHIN`]. Nearly all are done at once, and those get no timer.
+#[cfg(feature = "tcp")]
+async fn in_time<F: Future + Unpin>(mut write: F) -> Result<F::Output, tokio::time::error::Elapsed> {
+    match futures_util::future::poll_immediate(&mut write).await {
+        Some(done) => Ok(done),
+        None => Box::pin(tokio::time::timeout(WRITE_WITHIN, write)).await,
+    }
+}
 
 /// Tells how a link ended, to whoever listens.
 #[cfg(feature = "tcp")]

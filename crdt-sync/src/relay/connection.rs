@@ -13,13 +13,13 @@ mod handshake;
 mod intake;
 mod recheck;
 mod throttle;
-mod woken;
 
 use std::future::ready;
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use futures_util::future::BoxFuture;
 use futures_util::{SinkExt as _, StreamExt as _, stream};
@@ -36,10 +36,10 @@ use self::handshake::Asked;
 use self::intake::Intake;
 use self::recheck::Changes;
 use self::throttle::{Backlog, ClientThrottle};
-use self::woken::when_woken;
 use crate::drive::net::buffers::Buffered;
 use crate::drive::net::link::{FRAME_BYTES, Prepare, run};
 use crate::drive::net::websocket::{self, Alive, Ear, Link, PACE, mux};
+use crate::drive::net::woken::when_woken;
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::primitives::{Limits, ScopeId};
 use crate::relay::auth::access::{Access, Pass};
@@ -462,7 +462,14 @@ impl Connections {
         // Input passes the client's rate limits, and then the memory account. The backlog counts the output that waits
         // for a slow client. No quota limits a `trusted` sender, so the intake checks the document's size for it.
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
-        let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
+        let throttle = ClientThrottle {
+            connection,
+            share: &permit.share,
+            guest,
+            settings: &self.settings,
+            backlog,
+            has_said_hello: AtomicBool::new(false),
+        };
         let trusted = match access {
             Access::Serve => Some(Trusted::Server),
             Access::Write if trusts_writers => Some(Trusted::Writer),

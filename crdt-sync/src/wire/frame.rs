@@ -90,6 +90,7 @@ const OPEN: u8 = 0;
 const REFUSE: u8 = 1;
 pub(crate) const PUSH: u8 = 2;
 pub(crate) const HAVE: u8 = 3;
+pub(crate) const HELLO: u8 = 8;
 const SAME: u8 = 9;
 const ENTRIES: u8 = 11;
 pub(crate) const KNOWN: u8 = 18;

@@ -103,9 +103,11 @@ fn link_of(store: &Path) -> Option<PathBuf> {
 #[cfg(unix)]
 fn replace_link(link: &Path, target: &str) -> io::Result<()> {
     let new = link.with_extension("new");
-    // A process that was killed may have left one.
-    let _ = fs::remove_file(&new);
-    std::os::unix::fs::symlink(target, &new)?;
+    if std::os::unix::fs::symlink(target, &new).is_err() {
+        // A process that was killed may have left one.
+        fs::remove_file(&new)?;
+        std::os::unix::fs::symlink(target, &new)?;
+    }
     fs::rename(new, link)
 }
 

@@ -3,7 +3,7 @@
 //! The reserve is a file of filler bytes beside the store. It is removed when a deletion needs its room.
 
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io::{self, BufWriter, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -53,8 +53,10 @@ fn open_reserve(store: &Path) -> io::Result<File> {
     permissions::open_no_link(&reserve_of(store), File::options().append(true))
 }
 
-fn fill(mut reserve: &File, bytes: u64) -> io::Result<()> {
-    reserve.write_all(&vec![1; bytes as usize])
+fn fill(reserve: &File, bytes: u64) -> io::Result<()> {
+    let mut pieces = BufWriter::with_capacity(64 << 10, reserve);
+    io::copy(&mut io::repeat(1).take(bytes), &mut pieces)?;
+    pieces.flush()
 }
 
 /// Removes the reserve to free its room. Returns its size, if there was one.

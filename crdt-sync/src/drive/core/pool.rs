@@ -29,6 +29,8 @@ struct State {
     timers_made: u64,
     /// The last one gets the next job, as its caches are warm. Only the first one watches the timers.
     idle: Vec<Thread>,
+    /// When that one wakes by itself. The timer for which it does may have been cancelled since.
+    watched: Option<Instant>,
     is_stopped: bool,
 }
 
@@ -95,8 +97,7 @@ impl Jobs {
 
     pub(super) fn at(&self, due: Instant, job: impl FnOnce() + Send + 'static) -> Timer {
         let mut state = self.lock();
-        let is_earliest = state.due().is_none_or(|first| due < first);
-        let watcher = if is_earliest { state.idle.first().cloned() } else { None };
+        let watcher = if state.watch(due) { state.idle.first().cloned() } else { None };
         state.timers_made += 1;
         let timer = Timer(due, state.timers_made);
         state.timers.insert(timer, Box::new(job));
@@ -149,6 +150,9 @@ impl Jobs {
             // Only the first idle thread sleeps until the next timer. The others sleep until they are woken.
             let is_first = state.idle[0].id() == me.id();
             let due = state.due();
+            if is_first {
+                state.watched = due;
+            }
             drop(state);
             match due {
                 Some(due) if is_first => thread::park_timeout(due - now),
@@ -161,5 +165,37 @@ impl Jobs {
 impl State {
     fn due(&self) -> Option<Instant> {
         self.timers.first_key_value().map(|(timer, _)| timer.0)
+    }
+
+    /// Returns whether the watcher has to be woken for a new timer, as it would sleep past that.
+    fn watch(&mut self, due: Instant) -> bool {
+        let oversleeps = self.watched.is_none_or(|watched| due < watched);
+        if oversleeps {
+            self.watched = Some(due);
+        }
+        oversleeps
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn timers_that_are_set_and_cancelled_wake_the_watcher_once() {
+        for count in [10, 1_000] {
+            let jobs = Jobs::default();
+            let start = Instant::now();
+            let mut wakes = 0;
+            for ms in 1..=count {
+                let due = start + Duration::from_millis(ms);
+                jobs.cancel(jobs.at(due, || ()));
+                wakes += usize::from(jobs.lock().watched == Some(due));
+            }
+            assert_eq!(wakes, 1);
+            assert!(jobs.lock().watch(start), "an earlier timer wakes it");
+        }
     }
 }

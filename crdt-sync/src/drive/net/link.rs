@@ -3,7 +3,7 @@
 mod turn;
 
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
@@ -18,7 +18,8 @@ use tokio_util::codec::{Decoder, Encoder, Framed};
 
 use self::turn::Turn;
 use super::stream::{Arrival, HEAD_BYTES, head, is_tls_alert, length};
-use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
+use super::woken::when_woken;
+use super::{FAREWELL_WITHIN, GREETING_WITHIN, in_time};
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::link::Outgoing;
 use crate::drive::core::refusal::{Refusal, no_room_frame};
@@ -252,7 +253,7 @@ pub(crate) async fn run<T: Throttle>(
     let Some((up, link)) = up.await.flatten() else {
         // Without an answer, a newcomer would take itself for the first of its group.
         if !core.is_closed() {
-            timeout(WRITE_WITHIN, outgoing.send(no_room_frame(&core.limits))).await??;
+            in_time(outgoing.send(no_room_frame(&core.limits))).await??;
             linger(incoming).await;
         }
         return Ok(());
@@ -309,21 +310,25 @@ pub(crate) async fn run<T: Throttle>(
             // The replica tracks how many bytes wait on each link, and `sent` updates that. A few bytes may count as no
             // backlog, and their write then needs no report.
             let was_backlog = core.backlog(frame.len() + link.bytes()) > 0;
-            timeout(WRITE_WITHIN, outgoing.feed(frame)).await??;
+            in_time(outgoing.feed(frame)).await??;
             if was_backlog {
                 core.sent(peer);
             }
             if link.bytes() == 0 {
-                timeout(WRITE_WITHIN, outgoing.flush()).await??;
+                in_time(outgoing.flush()).await??;
             }
         }
-        timeout(WRITE_WITHIN, outgoing.close()).await?
+        in_time(outgoing.close()).await?
     };
 
-    let ended = tokio::select! {
-        ended = read => ended,
-        ended = write => ended,
-        () = link.gone() => Ok(()),
+    // Most links write far more often than they read, and a write need not look for input.
+    let ended = {
+        let read = pin!(read);
+        tokio::select! {
+            ended = when_woken(read) => ended,
+            ended = write => ended,
+            () = link.gone() => Ok(()),
+        }
     };
     drop(up);
 
@@ -339,4 +344,38 @@ pub(crate) async fn run<T: Throttle>(
 /// at once.
 async fn linger(mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin) {
     let _ = timeout(FAREWELL_WITHIN, async { while let Some(Ok(_)) = incoming.next().await {} }).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicUsize;
+    use std::sync::atomic::Ordering::SeqCst;
+    use std::task::Poll;
+
+    use crdt_core::OrSet;
+    use futures_util::future::poll_immediate;
+    use futures_util::{sink, stream};
+
+    use super::*;
+    use crate::persistence::MemoryStorage;
+    use crate::primitives::{Config, ScopeId};
+
+    #[tokio::test]
+    async fn a_link_looks_for_input_only_when_input_has_woken_it() {
+        let node = Node::<OrSet<u64>>::open(MemoryStorage::new(), Config::new(ScopeId::named("a"))).unwrap();
+        let looks = Arc::new(AtomicUsize::new(0));
+        let counted = Arc::clone(&looks);
+        let silent = stream::poll_fn(move |_| {
+            counted.fetch_add(1, SeqCst);
+            Poll::<Option<io::Result<Vec<u8>>>>::Pending
+        });
+
+        let mut link = pin!(node.link_messages(silent, sink::drain()));
+        for polls in [10, 1_000] {
+            for _ in 0..polls {
+                assert!(poll_immediate(&mut link).await.is_none());
+            }
+            assert_eq!(looks.load(SeqCst), 1, "in {polls} polls");
+        }
+    }
 }

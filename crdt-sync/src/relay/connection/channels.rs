@@ -13,10 +13,10 @@ use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{Instant, sleep};
 use tokio_tungstenite::tungstenite::Message;
 
-use super::woken::when_woken;
 use super::{Caller, Connections};
 use crate::drive::net::websocket::Link;
 use crate::drive::net::websocket::mux::Mux;
+use crate::drive::net::woken::when_woken;
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::base::close_reason::CloseReason;

@@ -1,6 +1,7 @@
 //! What a client's link may take: its rate limits, and its part of the relay's memory.
 
 use std::future::pending;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::budget::{Budget, Reservation, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::open::Guest;
-use crate::wire::frame::glance::{is_routine, may_ask_for_data};
+use crate::wire::frame::glance::{is_hello, is_routine, may_ask_for_data};
 use crate::wire::frame::plain_len;
 
 /// So much may wait on a link, and come in one frame, at no charge: typing does not touch the budget.
@@ -120,6 +121,7 @@ pub(super) struct ClientThrottle<'c> {
     pub(super) settings: &'c CurrentSettings,
     /// `None` for another relay.
     pub(super) backlog: Option<Arc<Backlog>>,
+    pub(super) has_said_hello: AtomicBool,
 }
 
 impl ClientThrottle<'_> {
@@ -164,7 +166,9 @@ impl Throttle for ClientThrottle<'_> {
     }
 
     fn is_cheap(&self, frame: &[u8]) -> bool {
-        is_routine(frame) && self.guest.memory_bytes() <= CHEAP_DOCUMENT_BYTES_MAX
+        // The first comparison on a link may send the whole document. Later ones mostly find it the same.
+        let compares_again = is_hello(frame) && self.has_said_hello.swap(true, Ordering::Relaxed);
+        (is_routine(frame) || compares_again) && self.guest.memory_bytes() <= CHEAP_DOCUMENT_BYTES_MAX
     }
 
     async fn admit(&self, frame: &[u8], edits: u64) -> Self::Permit {

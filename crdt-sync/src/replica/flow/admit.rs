@@ -15,13 +15,13 @@ use std::sync::Arc;
 use crdt_core::ReplicaId;
 use crdt_core::clocks::DotSet;
 
-use super::connect::HELLO;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::primitives::{Event, Now, PeerId, RefuseReason};
 use crate::repair::RepairAction;
 use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
 use crate::strong::Electorate;
+use crate::wire::frame::HELLO;
 use crate::wire::{
     Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf, TransferMessage,
 };

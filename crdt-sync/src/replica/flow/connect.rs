@@ -11,12 +11,11 @@ use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
 #[cfg(feature = "drive")]
 use crate::wire::frame::GOSSIP;
-use crate::wire::frame::PUSH;
+use crate::wire::frame::{HELLO, PUSH};
 use crate::wire::{Message, Refuse};
 
 // Kinds of frames that a refusal may be about.
 const OPEN: u8 = 0;
-pub(super) const HELLO: u8 = 8;
 pub(super) const CANCEL: u8 = 17;
 pub(super) const BORROW: u8 = 22;
 

@@ -1,7 +1,7 @@
 //! What a relay learns of frames without decoding them, to route them and to estimate their cost.
 
 use super::check::checked;
-use super::{ENTRIES, FrameReader, GOSSIP, HAVE, HEARD, KNOWN, OPEN, PUSH, SAME, SCOPE, long, plain_len};
+use super::{ENTRIES, FrameReader, GOSSIP, HAVE, HEARD, HELLO, KNOWN, OPEN, PUSH, SAME, SCOPE, long, plain_len};
 use crate::primitives::ScopeId;
 
 /// The scope that a frame asks for, if it is an `Open` that arrived whole: what a server of many scopes has to know
@@ -17,6 +17,11 @@ pub(crate) fn scope_opened(frame: &[u8]) -> Option<ScopeId> {
 /// most 1 KiB as sent, and 2 KiB unpacked. A relay may treat such frames as cheap to handle.
 pub(crate) fn is_routine(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10
+}
+
+/// Returns whether a frame opens a repair, in at most 1 KiB.
+pub(crate) fn is_hello(frame: &[u8]) -> bool {
+    matches!(frame, [_, HELLO, ..]) && frame.len() <= 1 << 10
 }
 
 /// Whether the answer to this frame may carry entries or records. Pushes, announcements, entries and gossip get short ones.

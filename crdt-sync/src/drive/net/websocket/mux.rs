@@ -20,6 +20,7 @@ mod watchdog;
 
 use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 
@@ -38,7 +39,8 @@ use self::switch::Switch;
 use self::watchdog::{Step, Watchdog};
 use super::{Link, io_error};
 use crate::drive::net::buffers::Buffers;
-use crate::drive::net::{FAREWELL_WITHIN, WRITE_WITHIN};
+use crate::drive::net::woken::when_woken;
+use crate::drive::net::{FAREWELL_WITHIN, in_time};
 
 pub(crate) const PROTOCOL: &str = "crdt.mux.v1";
 
@@ -87,9 +89,13 @@ impl Mux {
                 failed(error)
             };
 
-            let ended = tokio::select! {
-                read = mux.read(&mut incoming) => read,
-                end = write => Ok(end),
+            // A write need not look for input.
+            let ended = {
+                let read = pin!(mux.read(&mut incoming));
+                tokio::select! {
+                    read = when_woken(read) => read,
+                    end = write => Ok(end),
+                }
             };
 
             // An `Err` is a rule of the protocol that the other end has broken. The close frame names it.
@@ -147,7 +153,7 @@ impl Mux {
             self.until(&self.writer, Switch::has_work).await;
             let Some(round) = self.update(Switch::round) else { return Ok(()) };
             let mut round = stream::iter(round.into_iter().map(Ok));
-            timeout(WRITE_WITHIN, outgoing.send_all(&mut round)).await?.map_err(io_error)?;
+            in_time(outgoing.send_all(&mut round)).await?.map_err(io_error)?;
         }
     }
 

@@ -11,11 +11,10 @@ use crdt_core::clocks::DotSet;
 use super::Sleeping;
 use crate::model::Model;
 use crate::primitives::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
-use crate::replica::flow::connect::HELLO;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::{Known, MANY_WRITERS};
 use crate::replica::{Replica, Transmit};
-use crate::wire::frame::{GOSSIP, HAVE, KNOWN};
+use crate::wire::frame::{GOSSIP, HAVE, HELLO, KNOWN};
 use crate::wire::{Hello, Message};
 
 /// An input that waits until the replica is awake.

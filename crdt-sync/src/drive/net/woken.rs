@@ -32,7 +32,7 @@ impl Wake for Signal {
 /// Polls a future only after it was woken, and not each time that its task runs.
 ///
 /// If it wakes itself, it is polled again at once. tokio would put the task at the end of its queue, and wake another thread.
-pub(super) fn when_woken<F: Future + Unpin>(mut future: F) -> impl Future<Output = F::Output> + Unpin {
+pub(crate) fn when_woken<F: Future + Unpin>(mut future: F) -> impl Future<Output = F::Output> + Unpin {
     let signal = Arc::new(Signal { is_woken: AtomicBool::new(true), task: AtomicWaker::new() });
     let waker = Waker::from(Arc::clone(&signal));
     poll_fn(move |context| {
