@@ -24,6 +24,7 @@ const BOUNDS = {
   "a write of a drag in a map": { instructions: 45_000, blocks: 150 },
   "a write of a drag in JSON": { instructions: 60_000, blocks: 180 },
   "a write of a drag that a second replica merges": { instructions: 66_000, blocks: 185 },
+  "a paragraph with a bold word, of many that are set in italics": { instructions: 8_000, blocks: 1 },
 };
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
@@ -202,4 +203,14 @@ bounded("a write of a drag that a second replica merges", async () => {
   assert.equal(there.field.at(MOVED - 1).y.value, -FRAMES);
   assert.equal(there.heard, FRAMES);
   return cost;
+});
+
+bounded("a paragraph with a bold word, of many that are set in italics", async () => {
+  const { body } = createDoc({ schema: { body: t.richText() }, documentId: "d" }).root;
+  body.insert(0, `${"some words ".repeat(9)}\n`.repeat(1_000));
+  times(1_000, (nth) => body.mark(100 * nth + 5, 100 * nth + 10, "bold", true));
+
+  const cost = await costOf(1, () => body.mark(0, body.length, "italic", true), 1_000);
+  assert.equal(JSON.stringify(body.snapshot()).split('"italic"').length - 1, 3_000);
+  return { ...cost, blocks: Math.ceil(cost.blocks) };
 });

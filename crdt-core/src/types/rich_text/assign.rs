@@ -533,7 +533,7 @@ impl FlowEdit<'_, '_> {
 
         // Remove the old marks that the new ones hide.
         if has_any {
-            self.sweep(whole_blocks);
+            self.sweep(whole_blocks, None);
         }
     }
 }

@@ -228,7 +228,7 @@ impl FlowEdit<'_, '_> {
                 if is_wanted { (style.value.clone(), style.shape.expand()) } else { (Value::Null, Expand::After) };
             self.put_mark(range, &style.key, value, expand);
         }
-        self.sweep(affected.start..moved(affected.end));
+        self.sweep(affected.start..moved(affected.end), None);
         self.edit.remove_tables(tables);
     }
 
@@ -242,25 +242,25 @@ impl FlowEdit<'_, '_> {
 
     /// Writes a mark unless the range shows that value already, and sweeps the marks that it hides.
     fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
-        let window = Window::new(self.view(), range.clone(), 1);
+        let window = Window::with_marks(self.view(), range.clone(), 1, Some(key));
 
         // A `\n` at either end takes no mark. If the range shows the value already, it does so through the first mark
-        // with this key that ends behind its start.
+        // that ends behind its start.
         let range = window.trimmed(range);
         let marks = window.shown_marks();
-        let next = marks.iter().find(|mark| mark.key == key && range.start < mark.range.end);
+        let next = marks.iter().find(|mark| range.start < mark.range.end);
         if !is_shown(next, &range, key, &value) && !range.is_empty() {
             // A mark that showed only within the range is hidden now, so the sweep has to cover all of that mark.
             let affected = window.affected_by(&range);
             self.put_mark(range, key, value, expand);
-            self.sweep(affected);
+            self.sweep(affected, Some(key));
         }
     }
 
     /// Writes a mark that outranks all marks with this key at or next to its range.
     fn put_mark(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
-        let window = Window::new(self.view(), range.clone(), 1);
-        let rivals: Vec<_> = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).collect();
+        let window = Window::with_marks(self.view(), range.clone(), 1, Some(key));
+        let rivals: Vec<_> = window.marks.iter().map(|mark| mark.held).collect();
         let rank = rank_above(&rivals);
 
         // A peer may claim the highest rank, which `rank` can only equal. Such rivals are retired, or they could win
@@ -371,10 +371,10 @@ impl FlowEdit<'_, '_> {
         }
     }
 
-    /// Removes the styles within a range that no reader sees. An undo puts them back.
-    pub(super) fn sweep(&mut self, range: Range<usize>) {
+    /// Removes the styles within a range that no reader sees: the marks of a key, or else all. An undo puts them back.
+    pub(super) fn sweep(&mut self, range: Range<usize>, key: Option<&str>) {
         let flow = self.view();
-        let window = Window::new(flow, range.clone(), 0);
+        let window = Window::to_sweep(flow, range.clone(), key);
         // First find the candidates, as if no style were waiting for its characters.
         let mut unseen = window.unseen(&|_| false);
         if unseen.is_empty() {
@@ -397,7 +397,7 @@ impl FlowEdit<'_, '_> {
         }
 
         if !waiting.is_empty() {
-            unseen = Window::new(self.view(), range, 0).unseen(&|held| waiting.contains(held.dot));
+            unseen = Window::to_sweep(self.view(), range, key).unseen(&|held| waiting.contains(held.dot));
         }
         self.retire(unseen);
     }

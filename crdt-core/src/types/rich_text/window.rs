@@ -54,23 +54,13 @@ impl<'a> Window<'a> {
     /// Collects the styles of a range, which is widened on each side by up to `margin` characters of its blocks. It
     /// finds their present positions, and sorts them so that the winner among rivals can be read off.
     pub(super) fn new(flow: &'a Flow, range: Range<usize>, margin: usize) -> Self {
-        let text = flow.text.slice(range.clone());
-        let mut breaks = Vec::new();
-        // A search for bytes is far quicker than a walk over the characters of a long block.
-        for (at, character) in (range.start..).zip(if text.as_bytes().contains(&b'\n') { &text } else { "" }.chars()) {
-            if character == '\n' {
-                breaks.push(at);
-            }
-        }
-
-        let blocks = flow.blocks_around(range.clone());
-        let range =
-            range.start.saturating_sub(margin).max(blocks.start)..range.end.saturating_add(margin).min(blocks.end);
+        let mut window = Self::with_marks(flow, range, margin, None);
+        let Self { range, blocks, .. } = &window;
         let mut styles = Vec::new();
-        flow.find(Class::Marker, blocks.start, &blocks, &mut styles);
+        flow.find(Class::Marker, blocks.start, blocks, &mut styles);
 
         // If there is a marker, the originals of a block's attributes may be anywhere in it.
-        let attributed = if styles.is_empty() { &range } else { &blocks };
+        let attributed = if styles.is_empty() { range } else { blocks };
 
         // The attributes of the first block lie at its start, which may be before the range.
         if blocks.start < attributed.start {
@@ -78,7 +68,30 @@ impl<'a> Window<'a> {
         }
 
         flow.find(Class::Attribute, attributed.start, attributed, &mut styles);
-        flow.find(Class::Mark, blocks.start, &range, &mut styles);
+        for held in styles {
+            window.place(flow, held);
+        }
+        window.attributes.order_by_key(|(behind, held)| (*behind, held.dot));
+        window.find_originals(flow);
+        window
+    }
+
+    /// The same without attributes, and with only the marks of a key, if one is given. Marks with different keys never
+    /// hide each other, so an edit of one key need not place and sort the others.
+    pub(super) fn with_marks(flow: &'a Flow, range: Range<usize>, margin: usize, key: Option<&str>) -> Self {
+        let text = flow.text.slice(range.clone());
+        let mut breaks = Vec::new();
+        let mut end = range.start;
+        for line in text.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
+            end += line.chars().count();
+            breaks.push(end - 1);
+        }
+
+        let blocks = flow.blocks_around(range.clone());
+        let range =
+            range.start.saturating_sub(margin).max(blocks.start)..range.end.saturating_add(margin).min(blocks.end);
+        let mut marks = Vec::new();
+        flow.find(Class::Mark, blocks.start, &range, &mut marks);
         let mut window = Self {
             range,
             blocks,
@@ -91,13 +104,18 @@ impl<'a> Window<'a> {
             originals: Vec::new(),
         };
 
-        for held in styles {
-            window.place(flow, held);
+        for held in marks {
+            if key.is_none_or(|key| held.style.key == key) {
+                window.place(flow, held);
+            }
         }
         window.marks.order_by_key(|mark| (&*mark.held.style, mark.held.dot));
-        window.attributes.order_by_key(|(behind, held)| (*behind, held.dot));
-        window.find_originals(flow);
         window
+    }
+
+    /// The marks of a key in a range, or else all its styles.
+    pub(super) fn to_sweep(flow: &'a Flow, range: Range<usize>, key: Option<&str>) -> Self {
+        if key.is_some() { Self::with_marks(flow, range, 0, key) } else { Self::new(flow, range, 0) }
     }
 
     /// Finds the present position of a style, and adds it to `attributes`, `loose` or `marks`. A mark gets the range
