@@ -20,23 +20,23 @@ const TOPS: [(Top, Parent); 3] = [(Top::Root, Parent::Root), (Top::Bin, Parent::
 #[derive(Clone, Copy)]
 pub(crate) enum TreeOp {
     Create(Parent, usize),
-    Move(Dot, Parent, usize),
+    /// Without an index, the node becomes the last child.
+    Move(Dot, Parent, Option<usize>),
     Trash(Dot),
     Restore(Dot),
     Remove(Dot),
     EmptyBin,
 }
 
-/// Changes the shape of a tree.
+/// Changes the shape of a tree. A move to the index −1 makes the node the last child.
 #[wasm_bindgen]
-pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8], index: u32) -> f64 {
+pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8], index: f64) -> f64 {
     number(with_draft(doc, |doc| {
         let node = convert::dot(node);
         let parent = parent_of(parent);
-        let index = index as usize;
         let op = match TreeAction::of(action).ok_or(Code::Schema)? {
-            TreeAction::Create => TreeOp::Create(parent?, index),
-            TreeAction::Move => TreeOp::Move(node?, parent?, index),
+            TreeAction::Create => TreeOp::Create(parent?, index as usize),
+            TreeAction::Move => TreeOp::Move(node?, parent?, (index >= 0.0).then_some(index as usize)),
             TreeAction::Trash => TreeOp::Trash(node?),
             TreeAction::Restore => TreeOp::Restore(node?),
             TreeAction::Remove => TreeOp::Remove(node?),
@@ -96,7 +96,10 @@ pub(crate) fn edit(tree: &mut Edit<'_, DocumentTree>, op: &Op<'_>) -> Result<(),
     match *op {
         Op::Tree(TreeOp::Create(Parent::Strays, _)) => _ = tree.create_stray()?,
         Op::Tree(TreeOp::Create(parent, index)) => _ = tree.create(parent, index)?,
-        Op::Tree(TreeOp::Move(node, parent, index)) => tree.move_to(node, parent, index)?,
+        Op::Tree(TreeOp::Move(node, parent, index)) => {
+            let last = |tree: &DocumentTree| tree.child_count(parent) - usize::from(tree.parent(node) == Some(parent));
+            tree.move_to(node, parent, index.or_else(|| tree.view().map(last)).unwrap_or(0))?
+        }
         Op::Tree(TreeOp::Trash(node)) => tree.trash(node)?,
         Op::Tree(TreeOp::Restore(node)) => tree.restore(node)?,
         Op::Tree(TreeOp::Remove(node)) => _ = tree.remove(node),

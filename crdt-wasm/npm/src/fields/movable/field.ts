@@ -167,8 +167,8 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
    * Moves a node with all below it. Afterwards it is the child at `index`, or the last one. @returns whether anything changed.
    * @throws `OUT_OF_RANGE` unless {@link canMove}, and for an index beyond the end.
    */
-  move(id: string, parent: TreeParent, index = this.#count(parent) - Number(this.parentOf(id) === parent)): boolean {
-    this.bytesOf(id);
+  move(id: string, parent: TreeParent, index?: number): boolean {
+    this.checkKey(id);
     return this.#change(TreeAction.Move, id, parent, index) !== undefined;
   }
 
@@ -209,15 +209,16 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   /** @returns the node, if anything changed. */
-  #change(action: TreeAction, node: string, parent = "root", index = 0): string | undefined {
+  #change(action: TreeAction, node: string, parent = "root", index?: number): string | undefined {
     const why = () => {
       if (action === TreeAction.Move && !this.has(node)) return `the node ${node} is not in the tree`;
       if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `expected "root", "bin" or the id of a node as the parent, not "${brief(parent)}": it may have been removed`;
       if (action === TreeAction.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
       return `index ${brief(index)} is out of range: the parent has ${this.#count(parent)} children`;
     };
-    if (typeof index !== "number" || index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
-    const answer = this.change((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);
+    if (index !== undefined && (typeof index !== "number" || index !== index >>> 0)) throw this.refusal("OUT_OF_RANGE", why());
+    const [nodeBytes, parentBytes] = [this.#bytes(node), this.#bytes(parent)];
+    const answer = this.change((doc, handle) => seam.tree_edit(doc, handle, action, nodeBytes, parentBytes, index ?? -1), why);
     if (answer === 0) return undefined;
     return action === TreeAction.Create ? `${this.core.writer}:${answer}` : node;
   }
