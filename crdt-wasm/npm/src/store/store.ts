@@ -100,16 +100,14 @@ export function joinRows(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer>
 
 /** Makes one piece from keys and values. */
 export function packRows(rows: readonly (readonly [key: Uint8Array, value: Uint8Array])[]): Uint8Array<ArrayBuffer> {
-  return joinRows(
-    rows.map(([key, value]) => {
-      const piece = new Uint8Array(12 + key.length + value.length);
-      const view = new DataView(piece.buffer);
-      view.setUint32(0, 1, true);
-      view.setUint32(4, key.length, true);
-      piece.set(key, 8);
-      view.setUint32(8 + key.length, value.length, true);
-      piece.set(value, 12 + key.length);
-      return piece;
-    }),
-  );
+  const packed = new Uint8Array(rows.reduce((sum, [key, value]) => sum + 8 + key.length + value.length, 4));
+  const view = new DataView(packed.buffer);
+  view.setUint32(0, rows.length, true);
+  let at = 4;
+  for (const block of rows.flat()) {
+    view.setUint32(at, block.length, true);
+    packed.set(block, at + 4);
+    at += 4 + block.length;
+  }
+  return packed;
 }
