@@ -28,7 +28,7 @@ impl Doc {
         Ok(self.text(handle)?.map_or(0, |text| text.utf16_at(text.resolve(&anchor))))
     }
 
-    fn text(&self, handle: u32) -> Result<Option<&Text>, Code> {
+    pub(crate) fn text(&self, handle: u32) -> Result<Option<&Text>, Code> {
         let place = self.place_of(handle, |kind| kind == Kind::Text)?;
         Ok(if let Some(Place::Leaf(Node::Text(text))) = place { Some(text) } else { None })
     }

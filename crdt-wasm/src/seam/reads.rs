@@ -33,6 +33,20 @@ pub fn read(doc: u32, handle: u32) -> Vec<u8> {
     })
 }
 
+/// Answers the content of a text, which JavaScript decodes where it lies. It is empty if the call is refused.
+#[wasm_bindgen]
+pub fn text(doc: u32, handle: u32) -> String {
+    let mut all = String::new();
+    _ = with_draft(doc, |doc| {
+        if let Some(text) = doc.text(handle)? {
+            all.reserve(text.len());
+            all.extend(text.chunks());
+        }
+        Ok(())
+    });
+    all
+}
+
 /// Answers the value of a counter. It is NaN if the call is refused, or if JavaScript cannot hold the value exactly.
 #[wasm_bindgen]
 pub fn counter(doc: u32, handle: u32) -> f64 {

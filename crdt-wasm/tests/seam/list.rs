@@ -26,8 +26,8 @@ fn push(page: &Page, list: u32, word: &str) -> Vec<u8> {
 }
 
 fn read(page: &Page, list: u32) -> String {
-    let word = |id: Vec<u8>| answer(crdt_wasm::read(page.doc, ok(crdt_wasm::field(page.doc, list, &id, TEXT))));
-    let words: Vec<_> = ids(page, list).into_iter().map(|id| String::from_utf8(word(id)).unwrap()).collect();
+    let word = |id: Vec<u8>| crdt_wasm::text(page.doc, ok(crdt_wasm::field(page.doc, list, &id, TEXT)));
+    let words: Vec<_> = ids(page, list).into_iter().map(word).collect();
     words.join(" ")
 }
 

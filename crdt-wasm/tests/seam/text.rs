@@ -1,6 +1,6 @@
 //! Text, in the units of JavaScript: edits, refusals, and what readers are told.
 
-use crate::page::{MEMORY, Page, Pair, answer, ok, splices, value};
+use crate::page::{MEMORY, Page, Pair, ok, splices, value};
 
 const OR_MAP: u32 = 12;
 const TEXT: u32 = 16;
@@ -11,7 +11,7 @@ const BAD_VALUE: f64 = -8.0;
 const SCHEMA: f64 = -10.0;
 
 fn read(page: &Page, text: u32) -> String {
-    String::from_utf8(answer(crdt_wasm::read(page.doc, text))).unwrap()
+    crdt_wasm::text(page.doc, text)
 }
 
 /// How a change of a text is told.

@@ -22,7 +22,7 @@ use super::order::{Order, Point, ROOT};
 use crate::collections::nested::Nested as _;
 use crate::collections::utf8::byte_at;
 use crate::data::change::Extent;
-use leaf::{ELEMENTS_MAX, Letters, has_break, may_stay_large};
+use leaf::{ELEMENTS_MAX, Letters, breaks_of_large, has_break};
 pub(crate) use leaf::{LARGE, Leaf, extent};
 pub(crate) use span::Span;
 use sums::Sums;
@@ -615,7 +615,8 @@ impl Rope {
                 let (here, rest) = text.split_at(byte_at(text, left, leaf.len.len));
 
                 // A large leaf whose text would be slow to search is replaced by ordinary ones, which are filled next.
-                if leaf.len.len == LARGE && !may_stay_large(here) {
+                let breaks = if leaf.len.len == LARGE { breaks_of_large(here) } else { Some(has_break(here)) };
+                let Some(has_break) = breaks else {
                     let mut short = Self::of(&mut leaf.spans);
                     let mut after = block.leaves.split_off(at + 1);
                     block.leaves.pop();
@@ -624,7 +625,7 @@ impl Rope {
                     }
                     block.leaves.append(&mut after);
                     continue;
-                }
+                };
 
                 #[cfg(test)]
                 if leaf.len.len == LARGE {
@@ -637,7 +638,7 @@ impl Rope {
                 leaf.text =
                     if leaf.len.len == LARGE { Letters::Shared(here.into()) } else { Letters::Own(here.into()) };
                 leaf.len = extent(leaf.len.len, here);
-                leaf.has_break = has_break(here);
+                leaf.has_break = has_break;
                 block.len += leaf.len;
                 block.has_break |= leaf.has_break;
             }

@@ -21,7 +21,7 @@ const FEW: usize = 4;
 /// A leaf of a sequence that is loaded is left a quarter empty.
 const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 
-/// A long run [may lie](may_stay_large) in leaves of this many elements. The first edit in one cuts it up.
+/// A long run [may lie](breaks_of_large) in leaves of this many elements. The first edit in one cuts it up.
 pub(crate) const LARGE: usize = 16 * ELEMENTS_MAX;
 
 /// The text of a leaf. Copies of a large leaf share theirs until it is edited.
@@ -217,11 +217,11 @@ pub(super) fn has_break(text: &str) -> bool {
     words.iter().any(|word| has_zero(u64::from_le_bytes(*word) ^ (ONES * 0x0a))) || rest.contains(&b'\n')
 }
 
-/// Returns true if a large leaf with this text can be searched without long scans. The text must be ASCII, so that an
-/// index is a byte offset, and have line breaks either nowhere or in each stretch of [`ELEMENTS_MAX`] bytes.
-pub(super) fn may_stay_large(text: &str) -> bool {
+/// Returns whether the text of a large leaf has line breaks, or `None` if searching it would take long scans. It must
+/// be ASCII, so that an index is a byte offset, and have breaks either nowhere or in each [`ELEMENTS_MAX`] bytes.
+pub(super) fn breaks_of_large(text: &str) -> Option<bool> {
     let mut breaks = (0..LARGE).step_by(ELEMENTS_MAX).map(|at| has_break(&text[at..at + ELEMENTS_MAX]));
-    text.len() == LARGE && breaks.next().is_some_and(|first| breaks.all(|other| other == first))
+    if text.len() == LARGE { breaks.next().filter(|first| breaks.all(|other| other == *first)) } else { None }
 }
 
 /// The length of that many elements with this text.
