@@ -29,24 +29,6 @@ test("disposing of a document closes its presence: others see it at once, and no
   theirs.close();
 });
 
-test("an edit leaves before the presence that points into it, so that a relay can pass both on in one write", async (context) => {
-  const [PUSH, GOSSIP] = [2, 25];
-  const [left, right] = portPair();
-  const [a, b] = [make(), make()];
-  context.after(() => [a, b].forEach((doc) => doc.dispose()));
-  const kinds = [];
-  connect(a, { ...left, server: true, send: (frame) => (kinds.push(frame[1]), left.send(frame)) });
-  connect(b, right);
-  await until(() => a.status.snapshot().link === "synced");
-  const [mine, theirs] = [openPresence(a), openPresence(b)];
-
-  kinds.length = 0;
-  a.root.title.set("typed");
-  mine.set({ at: 5 });
-  await until(() => kinds.includes(PUSH) && theirs.snapshot().length === 1);
-  assert.ok(kinds.indexOf(PUSH) < kinds.indexOf(GOSSIP), `the kinds of frames were ${kinds}`);
-});
-
 test("a page in the background stays, though its timers run once a minute; it goes when it says so, or is silent for long", (context) => {
   // Time as the test wants it, and for each of the two timers of its own.
   const timers = new Set();

@@ -6,8 +6,8 @@
 //! socket's thread: read, merge, queue the batch ─► store's writer: flush ─► socket's thread: encode, write each socket
 //! ```
 //!
-//! Presence waits for an edit that is being stored, as it mostly points into that, and leaves in the same write. Under load,
-//! edits that follow each other closely share a batch, and presence also waits for an edit that is yet to come.
+//! Under load, edits that follow each other closely share a batch. Presence then waits for the edit that it points into, and
+//! leaves in the same write. A quiet relay holds nothing back.
 
 #[cfg(feature = "tcp")]
 mod answer;
@@ -93,22 +93,13 @@ impl Turns {
         }
         if now < self.gathers_until { BATCH_EVERY } else { Duration::ZERO }
     }
-
-    /// Returns whether gossip has to leave at the end of this turn. If it waits instead, `gossip_due` says until when.
-    fn release_gossip(&mut self, has_pushed: bool, is_storing: bool, now: Steady) -> bool {
-        if std::mem::take(&mut self.has_gossiped) {
-            self.gossip_due.get_or_insert(now + GOSSIP_DELAY_MAX);
-        }
-        let expects_push = !has_pushed && (is_storing || now < self.gathers_until);
-        self.gossip_due.take_if(|due| !expects_push || *due <= now).is_some()
-    }
 }
 
 impl Driver {
-    /// Ends a turn: wakes the links that have something to write, and sets the pace of batches by the load. Returns
-    /// when gossip that still waits has to leave.
+    /// Ends a turn: wakes the links that have something to write, and sets the pace of batches by the load. Under load,
+    /// gossip waits for the next push or a short delay. Returns when gossip that still waits has to leave.
     pub(super) fn end_turn(&self, machine: &mut Machine) -> Option<Steady> {
-        let Machine { turns, links, replica, stalls_at, .. } = machine;
+        let Machine { turns, links, replica, .. } = machine;
         let (load, scope) = turns.load.as_ref()?;
         for link in turns.unwoken.drain(..) {
             link.wake();
@@ -123,8 +114,10 @@ impl Driver {
             replica.set_batch_every(turns.pause_after_push(is_relay_busy || links.len() >= CROWD, now));
         }
 
-        let is_storing = stalls_at.is_some();
-        if turns.release_gossip(has_pushed, is_storing, now) {
+        if std::mem::take(&mut turns.has_gossiped) {
+            turns.gossip_due.get_or_insert(if now < turns.gathers_until { now + GOSSIP_DELAY_MAX } else { now });
+        }
+        if turns.gossip_due.take_if(|due| has_pushed || *due <= now).is_some() {
             links.values().for_each(Outgoing::wake);
         }
         turns.gossip_due
@@ -159,23 +152,5 @@ mod tests {
         assert_eq!(pause_after_typing(&mut turns, 2, 2_000), BATCH_EVERY, "the room may be busy again soon");
         assert_eq!(pause_after_typing(&mut turns, 2, 4_000), Duration::ZERO, "it has stayed quiet");
         assert_eq!(turns.pause_after_push(true, Steady(6_000)), BATCH_EVERY, "the relay is busy with other documents");
-    }
-
-    #[test]
-    fn gossip_shares_the_write_of_an_edit_that_is_being_stored_and_waits_for_nothing_else() {
-        let start = Steady(1_000);
-        let gossiped = || Turns { has_gossiped: true, ..Turns::default() };
-        assert!(gossiped().release_gossip(false, false, start), "the store is idle");
-
-        for (has_pushed, is_storing, now, story) in [
-            (true, true, start, "the edit leaves, and the next one is being stored"),
-            (false, false, start, "the batch had no edit"),
-            (false, true, start + GOSSIP_DELAY_MAX, "the disk is slow"),
-        ] {
-            let mut turns = gossiped();
-            assert!(!turns.release_gossip(false, true, start));
-            assert!(turns.release_gossip(has_pushed, is_storing, now), "{story}");
-            assert_eq!(turns.gossip_due, None);
-        }
     }
 }

@@ -414,8 +414,6 @@ export class Links {
   say(bytes: Uint8Array, from?: string, isFor = (_end: End): boolean => true): void {
     const { machine } = this;
     machine.quietly(() => {
-      // An edit that is due goes first. A relay then passes on both in one write.
-      if (this.#wires.size > 0) machine.hurry();
       let hasSaid = false;
       for (const [number, wire] of this.#wires) {
         if (!wire.peer || wire.peer === from || !isFor(wire)) continue;

@@ -294,11 +294,6 @@ export class WasmDoc {
     });
   }
 
-  /** Polls now, if {@link wake} has planned that. */
-  hurry(): void {
-    if (this.#woken) this.poll();
-  }
-
   dispose(): void {
     if (this.#disposed) return;
     this.#alarm.set(-1);
