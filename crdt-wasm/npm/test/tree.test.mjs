@@ -189,3 +189,12 @@ test("a tree travels by links, stores and packed deltas", async () => {
   assert.deepEqual([show(reopened.root.pages), show(fed.root.pages), sizes[0], sizes[2] < 0.5], ["a b c||", "a b c||", 1, true]);
   await Promise.all([doc.dispose(), reopened.dispose()]);
 });
+
+test("a move without a parent is refused, and does not go to the root", () => {
+  const { tree } = createDoc({ schema: { tree: t.tree(t.lwwRegister()) }, documentId: "d" }).root;
+  const parent = tree.create("root").id;
+  const { id } = tree.create(parent);
+
+  for (const index of [undefined, 0]) assert.throws(() => tree.move(id, undefined, index), { code: "BAD_VALUE" });
+  assert.equal(tree.parentOf(id), parent);
+});

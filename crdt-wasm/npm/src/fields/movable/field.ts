@@ -169,6 +169,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
    */
   move(id: string, parent: TreeParent, index?: number): boolean {
     this.checkKey(id);
+    if (!TOPS.includes(parent as TreeTop)) this.checkKey(parent);
     return this.#change(TreeAction.Move, id, parent, index) !== undefined;
   }
 
