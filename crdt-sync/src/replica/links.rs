@@ -39,7 +39,6 @@ pub(super) struct Links<S: Model> {
     /// The last link with a repair right behind its introduction has ended before any repair succeeded.
     has_lost_first_repair: bool,
     /// One of them was a datagram link. Only those repeat their introduction.
-    #[cfg(not(crdt_small))]
     had_datagrams: bool,
     /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
     seed: u64,
@@ -79,7 +78,6 @@ impl<S: Model> Links<S> {
             had_peer: false,
             had_home: false,
             has_lost_first_repair: false,
-            #[cfg(not(crdt_small))]
             had_datagrams: false,
             seed,
             memo: Default::default(),
@@ -130,7 +128,6 @@ impl<S: Model> Links<S> {
 
     /// Returns when announcements are due, or an introduction has to be repeated on a datagram link.
     pub(super) fn due(&self) -> Option<Steady> {
-        #[cfg(not(crdt_small))]
         if !self.had_datagrams {
             return self.announce_due;
         }
@@ -159,10 +156,7 @@ impl<S: Model> Links<S> {
 
         self.linked = true;
         self.had_peer |= kind != LinkKind::Hint;
-        #[cfg(not(crdt_small))]
-        {
-            self.had_datagrams |= kind == LinkKind::Datagram;
-        }
+        self.had_datagrams |= kind == LinkKind::Datagram;
         #[cfg(any(test, feature = "sim"))]
         if faulty!(config, DictionaryKept)
             && let Some(writer) = self.kept_writer.take()

@@ -109,7 +109,6 @@ pub(crate) struct Roster {
     /// It has said no since it last said yes.
     is_late: bool,
     /// No member that counts was last heard before this.
-    #[cfg(not(crdt_small))]
     heard_min: Steady,
     #[cfg(feature = "drive")]
     group: group::GroupState,
@@ -329,7 +328,6 @@ impl Roster {
         let mut silent = Vec::new();
 
         // Among many members, a cached bound saves the pass over all of them.
-        #[cfg(not(crdt_small))]
         if self.members.len() >= CROWD && now - self.heard_min <= after {
             return silent;
         }
@@ -344,11 +342,8 @@ impl Roster {
             }
         }
 
-        #[cfg(not(crdt_small))]
-        {
-            let counted = self.members.values().filter(|member| member.is_counted);
-            self.heard_min = counted.map(|member| member.heard).min().unwrap_or(now);
-        }
+        let counted = self.members.values().filter(|member| member.is_counted);
+        self.heard_min = counted.map(|member| member.heard).min().unwrap_or(now);
         if !silent.is_empty() {
             self.bump_version();
             self.count_runs();
@@ -360,7 +355,6 @@ impl Roster {
     pub(crate) fn deadline(&self, after: Duration) -> Option<Steady> {
         // Among many members, use the cached bound `heard_min`. That may give too early a time, at which `fall_dormant`
         // finds nobody and raises the bound.
-        #[cfg(not(crdt_small))]
         if self.members.len() >= CROWD {
             let silent = self.heard_min + after + Duration::from_millis(1);
             return Some(if self.is_late { silent.min(self.next) } else { silent });
