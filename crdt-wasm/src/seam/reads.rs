@@ -33,18 +33,18 @@ pub fn read(doc: u32, handle: u32) -> Vec<u8> {
     })
 }
 
-/// Answers the content of a text, which JavaScript decodes where it lies. It is empty if the call is refused.
+/// Answers the content of a text, which JavaScript decodes where it lies. Its first character is the code.
 #[wasm_bindgen]
 pub fn text(doc: u32, handle: u32) -> String {
-    let mut all = String::new();
-    _ = with_draft(doc, |doc| {
+    let answer = with_draft(doc, |doc| {
+        let mut all = String::from("\0");
         if let Some(text) = doc.text(handle)? {
             all.reserve(text.len());
             all.extend(text.chunks());
         }
-        Ok(())
+        Ok(all)
     });
-    all
+    answer.unwrap_or_else(|code| char::from(code as u8).into())
 }
 
 /// Answers the value of a counter. It is NaN if the call is refused, or if JavaScript cannot hold the value exactly.

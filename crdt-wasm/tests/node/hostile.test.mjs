@@ -94,7 +94,8 @@ test("numbers that were never given out, or were given back, are refused by ever
       const text = /^(?:async )?function \w+\(([^)]*)\)/.exec(f.toString())[1];
       const rest = text.split(", ").slice(1).map((name) => (/^(key|value|to|id|version|encoded|frame|bytes|rows)$/.test(name) ? empty : 0));
       const said = f(number, ...rest);
-      assert.equal(typeof said === "number" ? said : -said[0], -2, `${name}(${number})`);
+      const code = typeof said === "string" ? said.codePointAt(0) : said[0];
+      assert.equal(typeof said === "number" ? said : -code, -2, `${name}(${number})`);
     }
   }
 });

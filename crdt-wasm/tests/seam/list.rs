@@ -27,7 +27,7 @@ fn push(page: &Page, list: u32, word: &str) -> Vec<u8> {
 
 fn read(page: &Page, list: u32) -> String {
     let word = |id: Vec<u8>| crdt_wasm::text(page.doc, ok(crdt_wasm::field(page.doc, list, &id, TEXT)));
-    let words: Vec<_> = ids(page, list).into_iter().map(word).collect();
+    let words: Vec<_> = ids(page, list).into_iter().map(|id| word(id).split_off(1)).collect();
     words.join(" ")
 }
 

@@ -11,7 +11,7 @@ const BAD_VALUE: f64 = -8.0;
 const SCHEMA: f64 = -10.0;
 
 fn read(page: &Page, text: u32) -> String {
-    crdt_wasm::text(page.doc, text)
+    crdt_wasm::text(page.doc, text).strip_prefix('\0').unwrap().into()
 }
 
 /// How a change of a text is told.

@@ -88,6 +88,12 @@ export function answerOf(answer: Bytes): Reader {
   return new Reader(answer, 1);
 }
 
+/** A text that Rust answered, without the code. The glue gives no code for one that is too long for a string. */
+export function textOf(answer: string): string {
+  if (answer[0] !== "\0") throw refused(answer.codePointAt(0) ?? Code.TooLarge);
+  return answer.slice(1);
+}
+
 /** What may be handed in at once: a memory of 4 GiB has room for this and for what becomes of it. */
 const BYTES_MAX = 256 << 20;
 

@@ -6,7 +6,7 @@ import type { AssignOptions } from "./schema.js";
 import { Listeners } from "../base/listeners.js";
 import { type Splice, spliced } from "./splice.js";
 import { writeText } from "../base/values.js";
-import { bytesOf, seam } from "../ffi/wasm.js";
+import { bytesOf, seam, textOf } from "../ffi/wasm.js";
 
 /** What may be inserted at once. */
 const BYTES_MAX = 128 << 20;
@@ -192,8 +192,7 @@ export class TextField extends Base<string> {
     if (last) this.core.wasRead(length / LETTERS_PER_ITEM);
     const [{ era }, mirror] = [this.core, this.#mirror];
     let text = mirror?.era === era ? mirror.since.reduce(spliced, mirror.text) : undefined;
-    if (text?.length !== length) text = this.reach((handle) => seam.text(this.core.doc, handle));
-    if (text.length !== length) throw this.refusal("TOO_LARGE", `${length} characters are more than a string can hold`);
+    if (text?.length !== length) text = this.reach((handle) => textOf(seam.text(this.core.doc, handle)));
     if (era > 0) this.#mirror = { text, era, since: [] };
     return text;
   }
