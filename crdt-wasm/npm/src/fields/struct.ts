@@ -48,6 +48,7 @@ export class StructField extends Base<Plain> {
     return (this.#parts[index] ??= this.core.make(this as Base<unknown>, name, key, type));
   }
 
+  /** @internal */
   override snapshotAhead({ name }: Base<unknown>): unknown {
     const snapshot = this.up ? this.up.snapshotAhead(this as Base<unknown>) : UNREAD;
     return snapshot === UNREAD ? UNREAD : (snapshot as Plain)[name];
