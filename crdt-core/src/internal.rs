@@ -7,7 +7,7 @@ pub use crate::codec::short::short_value;
 pub use crate::collections::align::rising;
 pub use crate::collections::small;
 pub use crate::data::matching::sources;
-pub use crate::data::outline::{Outline, Watched};
+pub use crate::data::outline::{Outline, ReadContent, Watched};
 pub use crate::data::parent::TOPS;
 pub use crate::data::snapshot::{parse_id, spell_id};
 pub use crate::history::{Joins, RecordedOverwrite, Recording, Rewrite};

@@ -29,11 +29,13 @@ pub(crate) enum ShortPath {
     LargeLeaf,
     /// A copy shares such a leaf. It is closed with them.
     SharedLeaf,
+    /// The content of an item, a node or a key is removed or put back as a whole.
+    Content,
 }
 
 std::thread_local! {
     /// How often each was taken. None while it is closed.
-    static TAKEN: [Cell<Option<u64>>; 8] = const { [const { Cell::new(Some(0)) }; 8] };
+    static TAKEN: [Cell<Option<u64>>; 9] = const { [const { Cell::new(Some(0)) }; 9] };
 }
 
 impl ShortPath {

@@ -2,6 +2,7 @@
 
 pub(crate) mod bytes;
 pub(crate) mod causal;
+pub(crate) mod contents;
 pub(crate) mod delta;
 pub(crate) mod edit;
 pub(crate) mod entries;

@@ -76,6 +76,9 @@ pub enum Observed {
     /// The place is a flow of a [`RichText`](crate::RichText), and this is the [revision](crate::RichText::revision) of that.
     /// Every write there is reported as a change, also one that loses.
     Revision(u64),
+    /// All that was or is in the item, node or key at this place. Only a report with an outline has this.
+    #[doc(hidden)]
+    Content(Vec<u8>),
 }
 
 impl Observed {

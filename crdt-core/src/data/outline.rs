@@ -1,8 +1,13 @@
 //! Says which content a report of changes leaves out.
 
-use alloc::sync::Arc;
+use core::any::Any;
+use core::fmt;
 
-use super::change::Step;
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::change::{Path, Step};
 use crate::clock::dot::{COUNTER_MAX, Dot};
 use crate::clock::dot_set::DotSet;
 use crate::collections::hash;
@@ -37,7 +42,7 @@ impl Outline {
     /// Returns whether it makes an exception for the item, node or key at the end of a path.
     #[must_use]
     pub fn watches(&self, path: &[Step]) -> bool {
-        let (Self::AllBut(Watched(Some(names))), Some(step)) = (self, path.last()) else { return false };
+        let (Self::AllBut(Watched { names: Some(names), .. }), Some(step)) = (self, path.last()) else { return false };
         match step {
             // It may be the stored spelling of a watched integer.
             Step::Key(Value::Float(_)) => self.watches_keys(),
@@ -45,21 +50,56 @@ impl Outline {
         }
     }
 
+    /// If a path lies in a told field, returns the function that reads what is left out there.
+    #[must_use]
+    pub fn teller_of(&self, path: &[Step]) -> Option<&ReadContent> {
+        let Self::AllBut(Watched { told: Some(told), .. }) = self else { return None };
+        told.fields.iter().any(|field| path.starts_with(field)).then_some(&*told.read)
+    }
+
     /// Returns whether it makes an exception for any key.
     #[must_use]
     pub fn watches_keys(&self) -> bool {
-        matches!(self, Self::AllBut(Watched(Some(names))) if names.last(KEYS) > 0)
+        matches!(self, Self::AllBut(Watched { names: Some(names), .. }) if names.last(KEYS) > 0)
     }
 }
 
-/// The items, nodes and keys in which somebody listens. A key counts in every map, which only makes reports longer.
+/// The places in which somebody listens.
 #[derive(Clone, Default, Debug)]
-pub struct Watched(Option<Arc<DotSet>>);
+pub struct Watched {
+    /// Items, nodes and keys. A key counts in every map, which only makes reports longer.
+    names: Option<Arc<DotSet>>,
+    told: Option<Arc<ToldFields>>,
+}
+
+/// Encodes what shows at a path of a store. Returns `None` if nothing does.
+pub type ReadContent = dyn Fn(&dyn Any, &[Step]) -> Option<Vec<u8>> + Send + Sync;
+
+/// The fields of which a listener may want each change. What is left out there comes as one further change, with
+/// [`Observed::Content`](super::change::Observed::Content), from which the listener can make the others.
+struct ToldFields {
+    fields: Vec<Path>,
+    read: Box<ReadContent>,
+}
+
+impl fmt::Debug for ToldFields {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ToldFields")
+    }
+}
 
 impl Watched {
-    /// Adds an item, a node or a key. This copies the whole set if it has a clone.
-    pub fn insert(&mut self, step: &Step) {
-        Arc::make_mut(self.0.get_or_insert_default()).extend(name_of(step));
+    /// Adds an item, a node or a key, or with `None` removes all of those. This copies the whole set if it has a clone.
+    pub fn set_name(&mut self, step: Option<&Step>) {
+        match step {
+            Some(step) => Arc::make_mut(self.names.get_or_insert_default()).extend(name_of(step)),
+            None => self.names = None,
+        }
+    }
+
+    /// Replaces the told fields. None of them may lie in a container.
+    pub fn set_told(&mut self, fields: Vec<Path>, read: Box<ReadContent>) {
+        self.told = (!fields.is_empty()).then(|| Arc::new(ToldFields { fields, read }));
     }
 }
 

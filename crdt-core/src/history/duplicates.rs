@@ -38,10 +38,16 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
     // skipped too.
     let empty = S::with_seed(0);
     let mut candidates = Vec::new();
+    let mut crowded = DotSet::new();
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
         for dot in dots.iter() {
             let mut entry = first_entry(held, dot.into());
-            let Some(key) = Identity { dot, key: None }.ask(&mut entry, None, Some(&held.store)).key else { break };
+            // The rivals at one place are listed once. Most entries are alone there, and so have no duplicate.
+            let now = (!crowded.contains(dot)).then_some(&held.store);
+            let asked = Identity { dot, key: None, rivals: DotSet::new() }.ask(&mut entry, now, Some(&held.store));
+            let Some(key) = asked.key.filter(|_| asked.rivals.len() != 1) else { break };
+            crowded.union_with(&asked.rivals);
+
             // `observe` fills in the path. An entry names its own path, so an empty store can tell it.
             let mut path = Path::new();
             empty.observe(&entry, &mut path);

@@ -18,18 +18,16 @@
 use alloc::vec::Vec;
 
 use super::copies::Copies;
-use super::duplicates::{Duplicate, duplicates};
 use super::origin::copies_of;
-use super::record::{Guard, Nesting, Recorder, UndoEntry, UndoMethod, first_of, kinds_of, undo_method, whole};
-use crate::EditError;
-use crate::clock::dot::{Dot, DotRun};
+use super::record::{Guard, Nesting, Recorder, UndoEntry, kinds_of, whole};
+use crate::clock::dot::DotRun;
 use crate::clock::dot_set::DotSet;
 use crate::codec::Kind;
 use crate::data::shape::{Shape, Type};
 use crate::migration::Migration;
 use crate::state::edit::{Ledger as _, Scope as _};
 use crate::state::indexed::{Indexed, first_entry, runs_among, set_of};
-use crate::state::query::{Covered, Label, PackedItem, Removal, Restore, Reveal, Tag, Total};
+use crate::state::query::{Covered, PackedItem, Removal, Tag};
 use crate::state::store::DotStore;
 use crate::visibility::Located;
 
@@ -238,107 +236,5 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.put_copy(copy);
             }
         }
-    }
-
-    /// Writes copies of the entries that `removed` holds under `dots`, and notes in `copies` which new dot stands for
-    /// which old one.
-    ///
-    /// Equal entries of one writer at one place are *duplicates*, and share one copy, or their number would double with
-    /// each round of concurrent undos. Those of `self.writers`, this history's own ids, are copied one by one, as a
-    /// later undo may have to remove just one of them.
-    pub(super) fn put_back(
-        &mut self,
-        dots: &DotSet,
-        removed: &Indexed<S>,
-        copies: &mut Copies,
-    ) -> Result<(), EditError> {
-        let duplicates = duplicates(removed, dots, self.writers);
-        let mut outlined = DotSet::new();
-        // Ascending, so that of concurrent writes the same one wins as before.
-        for run in runs_among(removed, &dots.difference(&duplicates.iter().map(|it| it.dot).collect())) {
-            self.put_run_back(run, outlined.contains(run.first()), removed, copies)?;
-
-            // If the report has an item as one change, it need not look at the content that follows.
-            if self.outliner().is_some_and(|report| report.has_outlined()) {
-                let reveal = Reveal::of(usize::MAX).ask(&mut first_entry(removed, run), Some(&removed.store), None);
-                outlined.union_with(&reveal.content);
-            }
-        }
-
-        for Duplicate { dot, kept } in duplicates {
-            copies.note(dot.into(), copies.copy_of(kept, self.replica()));
-        }
-        Ok(())
-    }
-
-    /// Writes copies of a run of removed entries, and notes them in `copies`. Each round copies as many dots as one
-    /// entry can span, such as a passage of text. `is_outlined` says that the report leaves them out.
-    fn put_run_back(
-        &mut self,
-        run: DotRun,
-        is_outlined: bool,
-        removed: &Indexed<S>,
-        copies: &mut Copies,
-    ) -> Result<(), EditError> {
-        let mut done = 0;
-        while done < run.len() {
-            let first = Dot::known(run.first().replica(), run.first().counter() + done);
-            let dots = DotRun::known(first, run.len() - done);
-            let mut entry = first_entry(removed, dots);
-            let next = self.next_dot(dots.len()).ok_or(EditError::Exhausted)?;
-
-            let kind = kinds_of::<S>(&entry).pop();
-            self.has_rich_text |= kind == Some(Kind::RichText);
-            if kind == Some(Kind::PnCounter) && undo_method::<S>(&entry) == UndoMethod::ByAmount {
-                // A `PnCounter` has one running total for each writer, and the history holds the amount that undoes an
-                // edit. The query `Total` turns the entry into this writer's total with that amount added, and names
-                // the old totals to remove.
-                let replaced = Total { next, replaced: None }
-                    .ask(&mut entry, self.store(), None)
-                    .replaced
-                    .ok_or(EditError::Overflow)?;
-                self.put_copy(entry);
-                self.retire_set(&replaced, false);
-                done += 1;
-            } else {
-                // The stores on the path turn the entry into its copy. By `since`, the first dot that the open undo
-                // entry has written, a text finds the characters that are back already.
-                let since = first_of(self.added()).unwrap_or(next);
-                let query =
-                    Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None, is_under_marks: false };
-                let asked = query.ask(&mut entry, self.store(), Some(&removed.store));
-                if asked.is_under_marks {
-                    self.set_marks_due(true);
-                }
-
-                // `earlier` is a copy of the same character that this undo has written already. Several dots of one
-                // character share it, or they would double with each concurrent undo.
-                if let Some(copy) = asked.earlier {
-                    copies.note(first.into(), copy);
-                    done += 1;
-                    continue;
-                }
-
-                // The copy of a counter's amount follows three entries that sum to zero. They label it with its
-                // original, so that concurrent copies count once.
-                if let Some(label) = asked.label {
-                    for part in [0, label, -label] {
-                        let mut entry = entry.clone();
-                        Label(part).ask(&mut entry, self.store(), None);
-                        self.put_copy(entry);
-                    }
-                }
-
-                let len = S::span(&entry);
-                let copy = self.next_dot(len).ok_or(EditError::Exhausted)?;
-                copies.note(DotRun::known(first, len), copy);
-                if is_outlined && let Some(report) = self.outliner() {
-                    report.leave_out(copy);
-                }
-                self.put_copy(entry);
-                done += len;
-            }
-        }
-        Ok(())
     }
 }

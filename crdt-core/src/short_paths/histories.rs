@@ -13,7 +13,7 @@ use super::ShortPath;
 use super::data::{CONTAINERS, Schema};
 use crate::codec::Kind;
 use crate::data::change::Change;
-use crate::data::outline::Outline;
+use crate::data::outline::{Outline, Watched};
 use crate::history::History;
 use crate::plain::{Shape, Snapshot, Type};
 use crate::state::causal::EditOptions;
@@ -51,6 +51,8 @@ struct Person<S: DotStore> {
     history: History<S>,
     /// What it has assigned last.
     data: Option<Value>,
+    /// What the reports of its edits leave out.
+    outline: Outline,
 }
 
 /// What an edit did.
@@ -70,8 +72,8 @@ where
     /// Runs `f` as one edit, and returns all that can be observed of it. Asserts that merging its delta into a copy of
     /// the earlier state gives the same bytes.
     fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
-        // Ask for a full report, as a merge gives it: each changed place, sorted by path.
-        let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
+        // Ask for a report as a merge gives it: the changed places, sorted by path.
+        let reporting = Some(Reporting { outline: self.outline.clone(), is_in_order: false, has_paths: false });
         let options = EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX };
         let mut twin = self.state.clone();
         let mut edit = |root: &mut S::Cursor<'_>| {
@@ -80,6 +82,7 @@ where
         };
         let (delta, report) =
             self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(()), None).unwrap();
+        self.state.validate().unwrap();
         let merged = twin.merge_changes(&delta);
         let bytes = self.state.encode();
         assert!(twin.encode() == bytes, "the delta is not what the edit did");
@@ -114,6 +117,19 @@ fn play_with<S: DotStore>(schema: &Schema, seed: u64, writers: usize, undoers: u
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
+    play_outlined(schema, seed, [writers, undoers], &Outline::Nothing)
+}
+
+/// The same, with reports that may leave something out.
+fn play_outlined<S: DotStore>(
+    schema: &Schema,
+    seed: u64,
+    [writers, undoers]: [usize; 2],
+    outline: &Outline,
+) -> Vec<Edited<S>>
+where
+    for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
+{
     let shape = schema.shape();
     let chance = &mut Chance::new(seed);
     let mut edits = Vec::new();
@@ -122,6 +138,7 @@ where
         writer: Writer::new(ReplicaId::from_u128(id)),
         history: History::new(100),
         data: None,
+        outline: outline.clone(),
     });
 
     for time in 0..40 {
@@ -169,8 +186,12 @@ fn assert_is_general<S: DotStore>(path: ShortPath, schema: &Schema, seed: u64)
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
-    let short = play::<S>(schema, seed, 3);
-    let general = path.without(|| play::<S>(schema, seed, 3));
+    assert_plays_alike(path, schema, seed, || play::<S>(schema, seed, 3));
+}
+
+fn assert_plays_alike<S: DotStore>(path: ShortPath, schema: &Schema, seed: u64, play: impl Fn() -> Vec<Edited<S>>) {
+    let short = play();
+    let general = path.without(play);
     assert_eq!(short.len(), general.len(), "seed {seed}");
     for (nth, (short, general)) in short.iter().zip(&general).enumerate() {
         let at = format!("seed {seed}, edit {nth}, {schema:?}");
@@ -192,6 +213,50 @@ fn so_do_those_of_a_struct() {
     let seeds = seeds(8);
     seeds.clone().for_each(|seed| assert_is_general::<Board>(ShortPath::Rows, &board(), seed));
     assert!(ShortPath::Rows.taken() > 10 * seeds.count() as u64, "{} edits of rows", ShortPath::Rows.taken());
+}
+
+#[test]
+fn contents_that_move_whole_give_the_bytes_values_and_changes_of_single_entries() {
+    let path = ShortPath::Content;
+    let seeds = seeds(24);
+    for seed in seeds.clone() {
+        let schema = if seed % 4 == 0 { board() } else { schema_of(seed) };
+        for outline in [Outline::Nothing, Outline::AllBut(Watched::default())] {
+            assert_plays_alike(path, &schema, seed, || play_outlined::<Document>(&schema, seed, [3, 3], &outline));
+        }
+    }
+    assert!(path.taken() > 50 * seeds.count() as u64, "{} contents", path.taken());
+}
+
+#[test]
+fn an_edit_that_fails_puts_whole_contents_back() {
+    let seeds = seeds(24);
+    for seed in seeds.clone() {
+        let schema = if seed % 4 == 0 { board() } else { schema_of(seed) };
+        let shape = schema.shape();
+        let chance = &mut Chance::new(seed);
+        let mut state = Causal::<Document>::new();
+        let mut writer = Writer::new(ReplicaId::from_u128(1));
+        for time in 0..8 {
+            // The first assignment of an edit may remove a part of what the second one removes whole.
+            let first = schema.data(None, chance);
+            let mut assign = |state: &mut Causal<Document>, all: &[&Value], outcome| {
+                _ = state.try_edit(&mut writer, |root| {
+                    for data in all {
+                        shape.assign(root, Timestamp::new(time, 0), None, *data).unwrap();
+                    }
+                    outcome
+                });
+            };
+            assign(&mut state, &[&first], Ok(()));
+            let before = state.encode();
+            let all = [&schema.data(Some(&first), chance), &schema.data(None, chance)];
+            assign(&mut state, &all, Err(EditError::Overflow));
+            state.validate().unwrap();
+            assert!(state.encode() == before, "seed {seed}, edit {time}, {schema:?}");
+        }
+    }
+    assert!(ShortPath::Content.taken() > seeds.count() as u64, "{} contents", ShortPath::Content.taken());
 }
 
 /// An assignment in Rust has one timestamp. A page applies a patch edit by edit, and its clock ticks for each write.

@@ -26,7 +26,7 @@ pub(crate) mod unfit;
 use alloc::boxed::Box;
 
 use self::fill::Built;
-pub(crate) use self::scope::{Ledger, Observer, Outliner, Scope};
+pub(crate) use self::scope::{Ledger, NewContent, Observer, Outliner, Scope};
 pub(crate) use self::transaction::Transaction;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;

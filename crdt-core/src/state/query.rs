@@ -113,6 +113,13 @@ pub(crate) struct Restore {
     pub(crate) is_under_marks: bool,
 }
 
+impl Restore {
+    /// Makes the query, with an empty answer.
+    pub(crate) fn of(dots: DotRun, next: Dot, since: Dot, stamp: Option<Timestamp>) -> Self {
+        Self { dots, next, since, stamp, earlier: None, label: None, is_under_marks: false }
+    }
+}
+
 /// Turns the entry of a `Counter` into this part of a label.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Label(pub(crate) i64);
@@ -198,6 +205,8 @@ pub(crate) struct Identity {
     pub(crate) dot: Dot,
     /// Equal entries with equal keys can share one copy. `None` if no entry at this place can.
     pub(crate) key: Option<[i64; 3]>,
+    /// The dots at its place in `now`, if writes replace each other there.
+    pub(crate) rivals: DotSet,
 }
 
 /// Clears the timestamp of the entry, so that two writes of one value are equal.
@@ -409,7 +418,10 @@ impl Undoing {
                 rivals.insert(DotSet::new())
             }
             Query::Near(near) => &mut near.found,
-            Query::Identity(identity) => return identity.key = Some([0; 3]),
+            Query::Identity(Identity { key, rivals, .. }) => {
+                *key = Some([0; 3]);
+                rivals
+            }
             _ => return,
         });
     }

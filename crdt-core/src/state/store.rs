@@ -103,6 +103,29 @@ pub trait DotStore: Default + Clone + 'static {
         false
     }
 
+    /// Whether it may have items, nodes or keys whose content can move as a whole; see `state/contents.rs`. A store that
+    /// holds others passes this and the next two on.
+    #[doc(hidden)]
+    const HAS_CONTENTS: bool = false;
+
+    /// Returns the content of the item, node or key that the entry at a place keeps there. Without a place, this store
+    /// is the data of that item.
+    #[doc(hidden)]
+    fn content(&self, _place: Option<&Self::Place>) -> Option<&crate::Node> {
+        None
+    }
+
+    /// Moves `content` in there, and calls `visit` with its dots and places. If there is none, it moves what is there out
+    /// into `content`.
+    #[doc(hidden)]
+    fn move_content(
+        &mut self,
+        _place: Option<&Self::Place>,
+        _content: &mut Option<crate::Node>,
+        _visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) {
+    }
+
     /// Adds the kind of each store that contains the entry, from this store to the innermost one. Together with the path
     /// they identify one place.
     fn kinds_of(_entry: &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -309,6 +332,7 @@ macro_rules! store_around {
         type Place = <$inner as $crate::dot_store::DotStore>::Place;
 
         const CHECKS_SPELLING: bool = <$inner as $crate::dot_store::DotStore>::CHECKS_SPELLING;
+        const HAS_CONTENTS: bool = <$inner as $crate::dot_store::DotStore>::HAS_CONTENTS;
 
         fn with_seed(seed: u64) -> Self {
             Self { $field: <$inner as $crate::dot_store::DotStore>::with_seed(seed) }
@@ -345,6 +369,19 @@ macro_rules! store_around {
             visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place),
         ) -> bool {
             built.graft(&mut self.$field, way, depth, visit)
+        }
+
+        fn content(&self, place: Option<&Self::Place>) -> Option<&$crate::Node> {
+            $crate::dot_store::DotStore::content(&self.$field, place)
+        }
+
+        fn move_content(
+            &mut self,
+            place: Option<&Self::Place>,
+            content: &mut Option<$crate::Node>,
+            visit: &mut dyn FnMut($crate::clocks::DotRun, Self::Place),
+        ) {
+            self.$field.move_content(place, content, visit);
         }
 
         fn kinds_of(entry: &Self::Entry, kinds: &mut ::alloc::vec::Vec<$crate::codec::Kind>) {

@@ -16,6 +16,13 @@ pub enum ItemPlace<P> {
     Data(P),
 }
 
+impl<P> ItemPlace<P> {
+    /// Returns the place in the data, or `None` for an entry of the item itself.
+    pub(crate) fn in_data(&self) -> Option<&P> {
+        if let Self::Data(place) = self { Some(place) } else { None }
+    }
+}
+
 impl<P: Place> Place for ItemPlace<P> {
     const AXES: u8 = P::AXES;
 

@@ -16,10 +16,13 @@
 //!
 //! Removing a whole item of a list, a value of a whole map or a node of a tree hides its content, and bringing it back
 //! shows that again. Those entries are the *dependents* of the step. An [`Outline`] reports an item as one change,
-//! without its content. The entries of a removed item are then not even read.
+//! without its content. The entries of a removed item are then not even read. In a *told* field, that content follows as
+//! one further change; see `told.rs`.
 //!
 //! The entry that gives a node of a tree its parent is overruled if it would close a cycle. The *sharers* of a
 //! character are others at the same position of a text, as an undo writes them; a reader sees only one.
+
+mod told;
 
 use core::mem;
 
@@ -27,6 +30,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hashbrown::HashTable;
 
+use self::told::Told;
 use super::Causal;
 use crate::clock::dot::{Dot, DotRun};
 use crate::clock::dot_set::DotSet;
@@ -113,6 +117,7 @@ struct TouchedPlace {
     has_additions: bool,
     /// Whether it is an item, a node or a key that was there at some time, and whose content is left out.
     is_outlined: bool,
+    told: Told,
     /// Whether it is a node that a cycle elsewhere has moved.
     is_displaced: bool,
     /// The splices of the ended steps, one after the other, if the place is a text.
@@ -183,6 +188,8 @@ pub(crate) struct Reporter<S: DotStore> {
     has_outlined: bool,
     /// Whether a created key is among those things. Until then, no path is searched for one.
     has_outlined_keys: bool,
+    /// In told fields, the hashes of the paths of all items, nodes and keys that have a touched place inside.
+    entered: BTreeSet<usize>,
 
     // The other fields describe the open step.
     texts: Vec<TextStep>,
@@ -220,17 +227,13 @@ impl<S: DotStore> Reporter<S> {
             left_out: DotSet::new(),
             has_outlined: false,
             has_outlined_keys: false,
+            entered: BTreeSet::new(),
             texts: Vec::new(),
             items: Vec::new(),
             trees: Vec::new(),
             dependents: DotSet::new(),
             revealed: Default::default(),
         }
-    }
-
-    /// Returns whether the report will say only that the root was written, so that nothing more has to be noted.
-    fn has_given_up(&self) -> bool {
-        self.places.len() > COARSE_MAX && matches!(self.wanted.outline, Outline::Coarse)
     }
 
     /// Returns the place with this path and these kinds, if it was touched before.
@@ -250,6 +253,7 @@ impl<S: DotStore> Reporter<S> {
 
     /// Adds a place that was not touched before, and returns its position.
     fn add_place(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {
+        self.note_entered(&path);
         self.places.push(TouchedPlace {
             path,
             kinds,
@@ -259,6 +263,7 @@ impl<S: DotStore> Reporter<S> {
             is_arranged: false,
             has_additions: false,
             is_outlined: false,
+            told: Told::Nothing,
             is_displaced: false,
             splices: Vec::new(),
             text: None,
@@ -292,10 +297,9 @@ impl<S: DotStore> Reporter<S> {
 
         // The value of a whole map has the kind `EwFlag` here, and a created key `DwFlag`.
         let is_key = kind == Kind::DwFlag && KeyMark::of_kinds(&self.places[place].kinds).is_some();
-        let is_covered = self.wanted.outline.covers(&self.places[place].path);
         if !is_removal && (is_key || matches!(kind, Kind::List | Kind::Tree | Kind::EwFlag)) {
             self.places[place].has_additions = true;
-            self.has_outlined = is_covered && self.places[place].before == Observed::Absent;
+            self.has_outlined = self.places[place].before == Observed::Absent && self.outlines_coming(state, place);
             self.has_outlined_keys |= self.has_outlined && is_key;
         }
 
@@ -319,9 +323,10 @@ impl<S: DotStore> Reporter<S> {
             self.dependents.union_with(&others);
 
             // An item that goes with all its content is one change.
-            let item = &mut self.places[place];
-            if is_covered && !item.has_additions && !content.is_empty() && content.is_subset(plan.retired) {
-                item.is_outlined = true;
+            let goes_whole =
+                !self.places[place].has_additions && !content.is_empty() && content.is_subset(plan.retired);
+            if goes_whole && self.outlines_going(state, place) {
+                self.places[place].is_outlined = true;
                 self.left_out.union_with(&content);
             } else {
                 self.dependents.union_with(&content);
@@ -343,11 +348,12 @@ impl<S: DotStore> Reporter<S> {
 
     /// Returns whether the content of an item, a node or a key is left out, because that has come into view. Unless it
     /// `is_new`, an entry of its own must have brought it back.
-    fn leaves_out(&mut self, place: Option<usize>, is_new: bool) -> bool {
-        let Some(place) = place.map(|place| &mut self.places[place]) else { return false };
-        let has_come = place.before == Observed::Absent && (is_new || place.has_additions);
-        let leaves_out = has_come && self.wanted.outline.covers(&place.path);
-        place.is_outlined |= leaves_out && !is_new;
+    fn leaves_out(&mut self, state: &Causal<S>, place: Option<usize>, is_new: bool) -> bool {
+        let Some(place) = place else { return false };
+        let TouchedPlace { before, has_additions, .. } = &self.places[place];
+        let has_come = *before == Observed::Absent && (is_new || *has_additions);
+        let leaves_out = has_come && self.outlines_coming(state, place);
+        self.places[place].is_outlined |= leaves_out && !is_new;
         leaves_out
     }
 
@@ -404,7 +410,7 @@ impl<S: DotStore> Reporter<S> {
                     if kinds[list] == Kind::Tree {
                         may_outline && {
                             let node = self.find_place(path, kinds);
-                            self.leaves_out(node, is_new)
+                            self.leaves_out(state, node, is_new)
                         }
                     } else {
                         // The item is a place, too: an entry inside it may bring it back, or be the last that kept it
@@ -436,7 +442,7 @@ impl<S: DotStore> Reporter<S> {
                         }
 
                         innermost_item = Some(item);
-                        may_outline && self.leaves_out(Some(item), is_new)
+                        may_outline && self.leaves_out(state, Some(item), is_new)
                     }
                 }
                 // The value of a whole map counts as a flag around its data. If that flag was absent before, the value
@@ -445,14 +451,14 @@ impl<S: DotStore> Reporter<S> {
                     let path = &path[..=at];
                     if kinds[store] == Kind::EwFlag && is_outer_store(store) {
                         let key = self.find_place(path, &kinds[..=store]);
-                        return self.leaves_out(key, true);
+                        return self.leaves_out(state, key, true);
                     }
 
                     // A created key has the place of its mark, which is no part of its content.
                     let mark = KeyMark::created(kinds[store]).kinds();
                     self.has_outlined_keys && kinds[..store].ends_with(&[Kind::OrMap]) && kinds[store..] != mark && {
                         let key = self.find_place(path, &[&kinds[..store], &mark].concat());
-                        self.leaves_out(key, false)
+                        self.leaves_out(state, key, false)
                     }
                 }),
                 _ => false,
@@ -669,7 +675,7 @@ impl<S: DotStore> Reporter<S> {
         let mut read_entry = usize::MAX;
         let mut reading = Reading { path: Path::new(), observed: Observed::Absent };
         for at in order {
-            let TouchedPlace { path, kinds, entry, before, is_item, is_arranged, is_outlined, splices, .. } =
+            let TouchedPlace { path, kinds, entry, before, is_item, is_arranged, is_outlined, told, splices, .. } =
                 &mut self.places[at];
             let mut path = mem::take(path);
             let before = mem::replace(before, Observed::Absent);
@@ -704,6 +710,7 @@ impl<S: DotStore> Reporter<S> {
                 report.unseen.push(path.clone());
             }
 
+            let content = mem::take(told).into_change(state, &self.wanted.outline, &path, &after);
             if !is_item || *is_arranged || came_or_went || before != after && !is_in_order {
                 // An edit has splices from several steps, which are combined into one ascending list.
                 let splices = if self.is_edit { compose::compose_all(mem::take(splices)) } else { mem::take(splices) };
@@ -715,6 +722,7 @@ impl<S: DotStore> Reporter<S> {
                 }
                 report.changes.push(change);
             }
+            report.changes.extend(content);
         }
         change::leave_out_unchanged(&mut report.changes);
 
@@ -733,6 +741,10 @@ impl<S: DotStore> Reporter<S> {
 impl<S: DotStore> Outliner for Reporter<S> {
     fn has_outlined(&self) -> bool {
         self.has_outlined
+    }
+
+    fn has_given_up(&self) -> bool {
+        self.places.len() > COARSE_MAX && matches!(self.wanted.outline, Outline::Coarse)
     }
 
     fn leave_out(&mut self, dot: Dot) {

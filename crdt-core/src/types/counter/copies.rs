@@ -97,7 +97,7 @@ impl Counter {
             // The undo asks for a key by which removed entries may share one copy. Equal amounts are different
             // increments, unless they have the same label. So the key of an entry in a copy is the label, the amount
             // and its position among the four, and any other entry has the counter of its own dot.
-            (Query::Identity(Identity { dot, key }), _) => {
+            (Query::Identity(Identity { dot, key, .. }), _) => {
                 *key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
                     let copy = removed.copies_among((*dot).into()).pop();
                     copy.map_or([0, 0, dot.counter() as i64], |(label, amount, first)| {

@@ -376,6 +376,7 @@ impl<S: DotStore> DotStore for Box<S> {
 
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = S::HAS_RED;
+    const HAS_CONTENTS: bool = S::HAS_CONTENTS;
     const HAS_DEADLINES: bool = S::HAS_DEADLINES;
     const HOLDS_MARKS: bool = S::HOLDS_MARKS;
     const CHECKS_SPELLING: bool = S::CHECKS_SPELLING;
@@ -435,6 +436,20 @@ impl<S: DotStore> DotStore for Box<S> {
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         built.graft(&mut **self, way, depth, &mut |dots, place| visit(dots, Box::new(place)))
+    }
+
+    fn content(&self, place: Option<&Self::Place>) -> Option<&Node> {
+        (**self).content(place.map(|place| &**place))
+    }
+
+    fn move_content(
+        &mut self,
+        place: Option<&Self::Place>,
+        content: &mut Option<Node>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) {
+        let place = place.map(|place| &**place);
+        (**self).move_content(place, content, &mut |dots, place| visit(dots, Box::new(place)));
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {

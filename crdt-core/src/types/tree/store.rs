@@ -7,7 +7,6 @@ use super::entry::{Edge, TreeEntry, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
-use crate::Edit;
 use crate::clock::dot::{COUNTER_MAX, Dot, DotRun};
 use crate::clock::dot_set::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
@@ -19,6 +18,7 @@ use crate::state::query::{Bond, Detail, Hidden, Near, Overruled, Query, Undoing}
 use crate::state::rows::RowReader;
 use crate::state::store::{DotStore, Removable};
 use crate::types::item_place::ItemPlace;
+use crate::{Edit, Node};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
 const DOT_WEIGHT: usize = 24;
@@ -181,6 +181,7 @@ impl<M: Removable> DotStore for Forest<M> {
 
     const KIND: Kind = Kind::Tree;
     const CHECKS_SPELLING: bool = M::CHECKS_SPELLING;
+    const HAS_CONTENTS: bool = M::HAS_CONTENTS;
 
     crate::types::apply::plain_methods!();
 
@@ -240,6 +241,23 @@ impl<M: Removable> DotStore for Forest<M> {
         let is_grafted = built.graft_inside(&mut self.data[node.index()], data, depth, &mut visit);
         self.settle(node);
         is_grafted
+    }
+
+    fn content(&self, place: Option<&Self::Place>) -> Option<&Node> {
+        let (node, place) = place.filter(|(_, place)| !matches!(place, ItemPlace::Moved(_)))?;
+        self.data[node.index()].content(place.in_data())
+    }
+
+    fn move_content(
+        &mut self,
+        place: Option<&Self::Place>,
+        content: &mut Option<Node>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) {
+        // The entry at `place` stays, so the node needs no settling.
+        let Some((node, place)) = place else { return };
+        let mut visit = |dots, place| visit(dots, (*node, ItemPlace::Data(place)));
+        self.data[node.index()].move_content(place.in_data(), content, &mut visit);
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {

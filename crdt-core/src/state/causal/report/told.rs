@@ -1,0 +1,97 @@
+//! Decides whether a report leaves out the content of an item, a node or a key.
+//!
+//! In a *told* field, a listener may want each change. There the content is read in one piece instead, before it goes or
+//! after it has come. That stands for all changes inside only if no place there has a change of its own.
+
+use alloc::vec::Vec;
+
+use super::{Reporter, TouchedPlace};
+use crate::Causal;
+use crate::collections::hash;
+use crate::data::change::{Change, Observed, Step};
+use crate::data::outline::Outline;
+use crate::state::store::DotStore;
+
+/// What a report says of the content of an item, a node or a key.
+#[derive(Default)]
+pub(super) enum Told {
+    #[default]
+    Nothing,
+    /// It is read at the end.
+    Comes,
+    Went(Vec<u8>),
+}
+
+impl<S: DotStore> Reporter<S> {
+    /// Notes that the items, nodes and keys around a new place can no longer be told in one piece.
+    pub(super) fn note_entered(&mut self, path: &[Step]) {
+        if self.wanted.outline.teller_of(path).is_some() {
+            for end in (1..path.len()).filter(|end| !matches!(path[end - 1], Step::Field(_))) {
+                self.entered.insert(hash::of(self.seed, &path[..end]) as usize);
+            }
+        }
+    }
+
+    fn is_entered(&self, path: &[Step]) -> bool {
+        self.entered.contains(&(hash::of(self.seed, path) as usize))
+    }
+
+    /// Returns whether the content of a place that is coming into view is left out.
+    pub(super) fn outlines_coming(&mut self, state: &Causal<S>, place: usize) -> bool {
+        let TouchedPlace { path, told, .. } = &self.places[place];
+        let outline = &self.wanted.outline;
+        let Some(read) = outline.teller_of(path) else { return outline.covers(path) };
+        if let Told::Comes = told {
+            return true;
+        }
+
+        // Further edits of a batch may write in a new item. And if something shows there already, this is data of another
+        // kind under the same key.
+        let is_told = !self.wanted.is_in_order
+            && outline.covers(path)
+            && !self.is_entered(path)
+            && read(&state.held.store, path).is_none();
+        if is_told {
+            self.places[place].told = Told::Comes;
+        }
+        is_told
+    }
+
+    /// Returns whether the content of a place is left out, as the open step removes all of it.
+    pub(super) fn outlines_going(&mut self, state: &Causal<S>, place: usize) -> bool {
+        let TouchedPlace { path, told, .. } = &self.places[place];
+        let outline = &self.wanted.outline;
+        let Some(read) = outline.teller_of(path) else { return outline.covers(path) };
+        if let Told::Went(_) = told {
+            return true;
+        }
+
+        let is_told = outline.covers(path) && !self.is_entered(path);
+        if is_told && let Some(content) = read(&state.held.store, path) {
+            self.places[place].told = Told::Went(content);
+        }
+        is_told
+    }
+}
+
+impl Told {
+    /// Returns the change that has the content of the place at `path`. `now` is what a reader sees of that place.
+    pub(super) fn into_change<S: DotStore>(
+        self,
+        state: &Causal<S>,
+        outline: &Outline,
+        path: &[Step],
+        now: &Observed,
+    ) -> Option<Change> {
+        let read = || outline.teller_of(path)?(&state.held.store, path);
+        let (before, after) = match self {
+            Self::Nothing => return None,
+            Self::Comes if *now == Observed::Absent => return None,
+            Self::Comes => (Observed::Absent, Observed::Content(read()?)),
+            // If something still shows, then what has gone was of another kind.
+            Self::Went(_) if *now == Observed::Absent && read().is_some() => return None,
+            Self::Went(content) => (Observed::Content(content), Observed::Absent),
+        };
+        Some(Change { path: path.to_vec(), before, after, splices: Vec::new() })
+    }
+}
