@@ -77,13 +77,14 @@ fn retention(limits: &[u8]) -> Result<Retention, Code> {
     Ok(keep)
 }
 
-/// Loads a stored archive.
+/// Loads a stored archive, and compares it with the document.
 #[wasm_bindgen]
 pub fn archive_load(doc: u32, stored: &[u8]) -> Vec<u8> {
     with_archive(doc, &mut |doc, archive, _| {
         // The old one goes first, so that memory need not hold both.
         *archive = Archive::new();
         *archive = doc.decode_archive(stored)?;
+        archive.follow(doc.replica.state());
         Ok(())
     })
 }

@@ -204,6 +204,15 @@ impl<S: DotStore> Archive<S> {
         saved.map(|(_, bytes)| bytes)
     }
 
+    /// Compares a state with the newest versions now, so that [`save_followed`](Self::save_followed) need not. The
+    /// archive then follows that state.
+    #[doc(hidden)]
+    pub fn follow(&mut self, state: &Causal<S>) {
+        if let Some(pool) = self.pools.last_mut() {
+            pool.clashes(state);
+        }
+    }
+
     /// Forgets what it knows of the [followed](Self::save_followed) state.
     fn unfollow(&mut self) {
         for pool in &mut self.pools {
@@ -274,13 +283,13 @@ impl<S: DotStore> Archive<S> {
     fn add(&mut self, state: &Causal<S>, name: Option<&str>, time_ms: u64) -> Option<u64> {
         // A pool has one entry for each dot. So start a new one if the state has another entry under one of its dots,
         // which happens when edits were reissued.
+        let summary = state.summary();
         if self.pools.last_mut().is_none_or(|pool| !pool.clashes(state).is_empty()) {
-            let entries = Causal { held: state.held.clone(), seen: state.live(), rewrites: 0 };
-            self.pools.push(Pool { agreed: state.live(), rewrites: state.rewrites, ..Pool::of(entries) });
+            let entries = Causal { held: state.held.clone(), seen: summary.live.clone(), rewrites: 0 };
+            self.pools.push(Pool { agreed: summary.live.clone(), rewrites: state.rewrites, ..Pool::of(entries) });
         }
 
         let Pool { entries, versions, agreed, .. } = self.pools.last_mut()?;
-        let summary = state.summary();
         if let Some(newest) = versions.last().filter(|newest| name.is_none() && newest.summary == summary) {
             return Some(newest.id);
         }

@@ -88,7 +88,6 @@ for (const count of [FEW, 10 * FEW]) {
     const { id } = await (await openVersions(before, { store })).save("first");
 
     using doc = createDoc({ schema: { cards: type }, documentId: before.documentId, initial: await before.encode() });
-    const versions = await openVersions(doc, { store });
     const { instructions: encode } = await costOf(() => doc.encode());
     const assertEncodes = async (encodesMax, what, call) => {
       const encodes = (await costOf(call)).instructions / encode;
@@ -96,8 +95,10 @@ for (const count of [FEW, 10 * FEW]) {
       assert.ok(encodes <= encodesMax, `${what} takes as much as ${encodes} encodings`);
     };
 
+    let versions;
+    await assertEncodes(9, "opening", async () => (versions = await openVersions(doc, { store })));
     for (let nth = 0; nth < EDITS; nth++) edit(doc.root.cards, nth);
-    await assertEncodes(13.5, "the first save", () => versions.save("second"));
+    await assertEncodes(2, "the first save", () => versions.save("second"));
     await assertEncodes(2, "the next save", () => versions.save("third"));
     const bytes = await versions.encode(id);
     await assertEncodes(6, "a diff with bytes", () => versions.diff(bytes));

@@ -34,7 +34,7 @@ const DAY_MS = 86_400_000;
 const SUCCESS = Uint8Array.of(0);
 
 /**
- * Opens the versions of a document, and drops those that are too old. They stay on this device. There is nothing to close.
+ * Loads the versions of a document, and drops those that are too old. They stay on this device. There is nothing to close.
  *
  * ```ts
  * const versions = await openVersions(doc, { store, keep: { days: 30 } });
@@ -57,9 +57,9 @@ export async function openVersions<S extends Schema>(
   const limits = new Writer(24);
   for (const limit of [count, days * DAY_MS, bytes]) limits.float(limit);
   const versions = new Versions(doc, new InStore(doc, store, limits.done()));
-  const expired =
-    days < Infinity &&
-    (await versions.list()).find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
+  // Versions that cannot be read must not keep the application from starting. Each call that needs them throws again.
+  const loaded = await versions.list().catch(() => []);
+  const expired = loaded.find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
   if (expired) await versions.delete(expired.id);
   return versions;
 }
