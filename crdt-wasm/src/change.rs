@@ -19,6 +19,7 @@ pub(crate) const VALUES: u8 = 2;
 pub(crate) const PRESENCE: u8 = 3;
 const LENGTH: u8 = 4;
 pub(crate) const REVISION: u8 = 5;
+pub(crate) const CONTENT: u8 = 6;
 
 /// Returns the class of a change, or `None` if the place shows nothing both before and after.
 pub(crate) fn class_of_change(change: &Change) -> Option<u8> {
@@ -34,6 +35,7 @@ fn class(observed: &Observed) -> Option<u8> {
         Observed::Values(_) | Observed::Crowded => Some(VALUES),
         Observed::Length(_) => Some(LENGTH),
         Observed::Revision(_) => Some(REVISION),
+        Observed::Content(_) => Some(CONTENT),
         _ => None,
     }
 }
@@ -68,7 +70,7 @@ pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
 pub(crate) fn write_one(change: &Change, handles: &Handles, out: &mut Out) {
     let class = class_of_change(change);
     // A place of which nothing more is said may be of any kind.
-    let fits = |kind| class.is_none() || class_of(kind) == class || class == Some(PRESENCE);
+    let fits = |kind| class.is_none() || class_of(kind) == class || matches!(class, Some(PRESENCE | CONTENT));
     // The path of a rich text's change ends with a step to one of its texts. That step is dropped, as JavaScript asks
     // the rich text itself what has changed.
     let is_rich = class == Some(REVISION);
@@ -130,6 +132,10 @@ fn write_observed(observed: &Observed, out: &mut Out) {
         }
         Observed::Crowded => out.u8(Observation::Crowded as u8),
         Observed::Revision(_) => out.u8(Observation::Revision as u8),
+        Observed::Content(data) => {
+            out.u8(Observation::Content as u8);
+            out.bytes(data);
+        }
         _ => out.u8(Observation::Absent as u8),
     }
 }

@@ -364,6 +364,11 @@ impl Overwrites {
         *self = Self { needs_report, ..Self::default() };
     }
 
+    /// Returns whether none has been applied since the last report of them.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.made.is_empty()
+    }
+
     /// Returns whether `dots` may include the dot of an applied overwrite. An edit that retires one has touched the
     /// same register, so the overwrites then need a report.
     pub(crate) fn may_be_among(&self, dots: &DotSet) -> bool {

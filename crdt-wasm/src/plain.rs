@@ -6,10 +6,11 @@
 
 use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::codec::Kind;
+use crdt_sync::crdt_core::dot_store::DotStore as _;
 use crdt_sync::crdt_core::internal::{self, Patch, Planner, Stored, View};
-use crdt_sync::crdt_core::plain::{PlainError, PlainErrorKind, Snapshot, Type};
+use crdt_sync::crdt_core::plain::{PlainError, PlainErrorKind, Shape, Snapshot, Type};
 use crdt_sync::crdt_core::types::tree::Parent;
-use crdt_sync::crdt_core::{Value, plain};
+use crdt_sync::crdt_core::{Document, RichText, Value, plain};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::assign::{Plan, is_one_run};
@@ -17,6 +18,7 @@ use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::edit::Op;
 use crate::replica::Doc;
+use crate::rich::answers_for_blocks;
 use crate::seam::{bytes, changed, done, number, with_draft};
 use crate::tables::{Planned, Wish};
 use crate::tree::parent_of;
@@ -43,19 +45,35 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
     })
 }
 
-/// What shows in each item of a list, node of a tree, or key of a map. A key stands before its data.
+/// What shows in each item of a list, node of a tree, or key of a map. A key stands before its data. A rich text is the
+/// bytes of [`answers_for_blocks`], or absent.
 #[wasm_bindgen]
 pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
-    with_view(doc, handle, &mut |view, out| {
-        for (_, item) in view.items() {
-            out.data(&item.read());
-        }
-        view.visit_entries(&mut |key, value| {
-            out.value(key);
-            out.data(&value.read());
-        });
-        Ok(())
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            let view = doc.view(handle)?;
+            let rich =
+                |text: &RichText| answers_for_blocks(text, doc.seed).map_or_default(|it| Value::Bytes(it).into());
+            for (_, item) in view.items() {
+                out.data(&item.read_with(true, &rich));
+            }
+            view.visit_entries(&mut |key, value| {
+                out.value(key);
+                out.data(&value.read_with(true, &rich));
+            });
+            Ok(())
+        })
     })
+}
+
+/// Encodes the data at a path, if something shows there. A rich text only says whether it holds anything. JSON is left
+/// out where the path leads into it, as JavaScript compares that with its mirror.
+pub(crate) fn content_at(shape: &Shape, document: &Document, path: &[Step]) -> Option<Vec<u8>> {
+    let root = View::new(shape, Stored::Record(document));
+    let place = path.iter().try_fold(root, |at, step| if at.shape.is_json() { None } else { at.below(step) })?;
+    let mut out = Out::default();
+    out.data(&place.read_with(true, &|text| Value::from(!text.is_bottom()).into()));
+    Some(out.into_bytes())
 }
 
 /// Returns the place at a path, which may be empty, or `None` if the schema has no such place.
@@ -271,9 +289,12 @@ fn code_of(kind: PlainErrorKind) -> Code {
 }
 
 /// Removes a key of a map, or without one all keys. Data of other types stays.
+///
+/// With `is_replaced`, the key is about to get a new value, and the report will have only what differs from the old one.
 #[wasm_bindgen]
-pub fn remove_keys(doc: u32, handle: u32, key: &[u8]) -> f64 {
+pub fn remove_keys(doc: u32, handle: u32, key: &[u8], is_replaced: u32) -> f64 {
     changed(with_draft(doc, |doc| {
+        doc.batch.has_inner_changes |= is_replaced != 0;
         let map = doc.view(handle)?;
         let steps = if key.is_empty() { map.steps() } else { vec![Step::Key(doc.stored_as(handle, key)?)] };
         let shown: Vec<_> =

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crdt_sync::crdt_core::codec::{Canonical as _, Kind};
 use crdt_sync::crdt_core::internal::StyleRewrite as Rewrite;
 use crdt_sync::crdt_core::internal::small::hash_of;
-use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId};
+use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId, Table};
 use crdt_sync::crdt_core::types::{Anchor, Side};
 use crdt_sync::crdt_core::{Edit, Node, RichText};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -54,12 +54,8 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
                 RichQuestion::Length => out.u32(flow()?.text().len_utf16()),
                 RichQuestion::Passage => write_passage(flow()?, from as usize, to as usize, doc.seed, out),
                 RichQuestion::Changes => write_changes(all, u64::from_le_bytes(convert::array(payload)?), out),
-                RichQuestion::Table => write_table(all, text(id)?, out),
-                RichQuestion::FilledTables => {
-                    for table in all.filled_tables() {
-                        out.bytes(table.as_bytes());
-                    }
-                }
+                RichQuestion::Table => write_table(&all.table(text(id)?), out),
+                RichQuestion::FilledTables => write_filled_tables(all, out),
                 RichQuestion::Attrs => out.value(&flow()?.attributes().into()),
                 RichQuestion::Anchor => {
                     let text = flow()?.text();
@@ -75,6 +71,50 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
             Ok(())
         })
     })
+}
+
+/// Returns all answers of [`rich_read`] from which JavaScript builds the blocks of a rich text. Returns `None` if its
+/// tables have more cells than JavaScript shows, as empty cells are not stored and could be millions.
+///
+/// ```text
+/// answers := (question u8 · id bytes · answer bytes)*
+/// ```
+///
+/// The id `/` stands for all flows and tables in which nothing is stored.
+pub(crate) fn answers_for_blocks(all: &RichText, seed: u64) -> Option<Vec<u8>> {
+    let mut out = Out::default();
+    let mut answer = |question: RichQuestion, id: &str, write: &dyn Fn(&mut Out)| {
+        out.u8(question as u8);
+        out.bytes(id.as_bytes());
+        let len_at = out.later();
+        write(&mut out);
+        out.set_len(len_at);
+    };
+
+    answer(RichQuestion::Changes, "", &|out| write_changes(all, all.revision(), out));
+    answer(RichQuestion::FilledTables, "", &|out| write_filled_tables(all, out));
+    answer(RichQuestion::Table, "/", &|out| write_table(&Table::default(), out));
+
+    let empty = RichText::default();
+    let mut flows = vec![("", all.main())];
+    let mut cells_left = Table::CELLS_MAX;
+    let mut last_table = None;
+    for id in all.flows_in_tables() {
+        flows.push((id.as_str(), all.flow(id)?));
+        let (name, _) = id.as_str().split_once('/')?;
+        if last_table.replace(name) != Some(name) {
+            let table = all.table(name);
+            cells_left = cells_left.checked_sub(table.tracks(Axis::Rows).len() * table.tracks(Axis::Columns).len())?;
+            answer(RichQuestion::Table, name, &|out| write_table(&table, out));
+        }
+    }
+    flows.extend(last_table.map(|_| ("/", empty.main())));
+
+    for (id, flow) in flows {
+        answer(RichQuestion::Attrs, id, &|out| out.value(&flow.attributes().into()));
+        answer(RichQuestion::Passage, id, &|out| write_passage(flow, 0, u32::MAX as usize, seed, out));
+    }
+    Some(out.into_bytes())
 }
 
 fn text(bytes: &[u8]) -> Result<&str, Code> {
@@ -225,10 +265,15 @@ fn write_changes(all: &RichText, since: u64, out: &mut Out) {
     }
 }
 
+fn write_filled_tables(all: &RichText, out: &mut Out) {
+    for table in all.filled_tables() {
+        out.bytes(table.as_bytes());
+    }
+}
+
 /// Encodes the ids of a table's rows and of its columns. Then it encodes, row by row, how many rows and columns each
 /// cell spans.
-fn write_table(all: &RichText, id: &str, out: &mut Out) {
-    let table = all.table(id);
+fn write_table(table: &Table, out: &mut Out) {
     let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {
         out.u32(table.tracks(axis).len());
         for track in table.tracks(axis) {

@@ -180,6 +180,8 @@ tables! {
         Nothing = 2,
         /// Changes, but an item, node or key that comes or goes is only one, unless it is watched.
         Outlines = 3,
+        /// `Changes`, but removals, undos and merges have `Outlines`. In the told fields, these come with their `Content`.
+        Fields = 4,
     }
 
     /// What a reader sees at a place, before or after a change.
@@ -195,6 +197,8 @@ tables! {
         Crowded = 7,
         /// An item of a list, with its index.
         Index = 8,
+        /// The data in an item, a node or a key that has come or gone.
+        Content = 9,
         /// Of a rich text.
         Revision = 80,
     }

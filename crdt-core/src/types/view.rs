@@ -73,6 +73,8 @@ pub struct View<'a> {
     pub(crate) is_complete: bool,
 }
 
+type ReadRich<'f> = &'f dyn Fn(&RichText) -> Snapshot;
+
 /// Calls `f` with a view of any store. A typed one is copied through its bytes, so that all types share one reader.
 pub(crate) fn with<S: DotStore, R>(shape: &Shape, store: Option<&S>, f: impl FnOnce(View<'_>) -> R) -> Option<R> {
     let copy;
@@ -342,6 +344,12 @@ impl<'a> View<'a> {
     /// The same, with or without the empty fields of structs.
     #[must_use]
     pub fn read_fields(self, with_empty: bool) -> Snapshot {
+        self.read_with(with_empty, &blocks)
+    }
+
+    /// The same, with what `rich` returns for each rich text.
+    #[must_use]
+    pub fn read_with(self, with_empty: bool, rich: ReadRich<'_>) -> Snapshot {
         match (self.stored, self.shape.kind()) {
             (Stored::Json(Shown::Scalar(value)), _) => {
                 self.shape.values.convert(value).as_deref().map_or_default(Snapshot::from)
@@ -352,13 +360,14 @@ impl<'a> View<'a> {
                 let mut data = Vec::with_capacity(items.len());
                 let mut ids = Vec::with_capacity(items.len());
                 for (id, item) in items {
-                    data.push(item.read_fields(with_empty));
+                    data.push(item.read_with(with_empty, rich));
                     ids.push(id);
                 }
                 Snapshot::List(data, ids)
             }
             (Stored::Tree(_), _) | (_, Some(Kind::Tree)) => {
-                Snapshot::map(TOPS.iter().map(|(name, top)| ((*name).into(), self.outline(*top, with_empty))).collect())
+                let outline = |(name, top): &(&str, Parent)| ((*name).into(), self.outline(*top, with_empty, rich));
+                Snapshot::map(TOPS.iter().map(outline).collect())
             }
             (Stored::Record(_) | Stored::Map(_) | Stored::Json(_) | Stored::Leaf(Node::LwwMap(_)), _)
             | (_, Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap)) => {
@@ -368,7 +377,7 @@ impl<'a> View<'a> {
                         None if with_empty && matches!(step, Step::Field(_)) => self.empty_below(&step)?,
                         None => return None,
                     };
-                    let data = data.read_fields(with_empty);
+                    let data = data.read_with(with_empty, rich);
                     Some((step.into_value(), data))
                 };
                 Snapshot::Map(self.steps().into_iter().filter_map(entry).collect())
@@ -380,19 +389,19 @@ impl<'a> View<'a> {
                 }
                 _ => Snapshot::Scalar("".into()),
             },
-            (Stored::Leaf(node), _) if !self.shape.values.is_any() => self.shape.values.read(node, leaf(node)),
-            (Stored::Leaf(node), _) => leaf(node),
-            (Stored::Empty, kind) => kind.map_or(Snapshot::Absent, |kind| leaf(&Node::empty(kind, 0))),
+            (Stored::Leaf(node), _) if !self.shape.values.is_any() => self.shape.values.read(node, leaf(node, rich)),
+            (Stored::Leaf(node), _) => leaf(node, rich),
+            (Stored::Empty, kind) => kind.map_or(Snapshot::Absent, |kind| leaf(&Node::empty(kind, 0), rich)),
         }
     }
 
     /// A tree may be deeper than readers of plain data can nest.
-    fn outline(self, top: Parent, with_empty: bool) -> Snapshot {
+    fn outline(self, top: Parent, with_empty: bool, rich: ReadRich<'_>) -> Snapshot {
         let mut rows = Vec::new();
         if let Stored::Tree(tree) = self.stored {
             for (id, depth) in tree.descendants(top) {
                 rows.push(Snapshot::Map(Vec::from([
-                    ("data".into(), self.below(&item(id)).map_or_default(|it| it.read_fields(with_empty))),
+                    ("data".into(), self.below(&item(id)).map_or_default(|it| it.read_with(with_empty, rich))),
                     ("depth".into(), Snapshot::Scalar(depth.into())),
                     ("id".into(), Snapshot::Scalar(spell_id(id).into())),
                 ])));
@@ -419,7 +428,7 @@ impl Step {
 }
 
 /// Reads a type that holds no others as plain data. The elements of a set are sorted, so equal sets read alike.
-fn leaf(node: &Node) -> Snapshot {
+fn leaf(node: &Node, rich: ReadRich<'_>) -> Snapshot {
     let list = |values: Vec<&Value>| Snapshot::List(values.into_iter().map(Snapshot::from).collect(), Vec::new());
     let sorted = |mut values: Vec<&Value>| {
         values.order();
@@ -438,7 +447,7 @@ fn leaf(node: &Node) -> Snapshot {
         Node::GSet(set) => return sorted(set.iter().collect()),
         Node::OrSet(set) => return sorted(set.iter().collect()),
         Node::RwSet(set) => return sorted(set.iter().collect()),
-        Node::RichText(text) => return blocks(text),
+        Node::RichText(text) => return rich(text),
         _ => return list(Vec::new()),
     })
 }

@@ -10,9 +10,10 @@ import { seam } from "../dist/ffi/wasm.js";
 
 const HISTORIES = process.env.SHORT ? 60 : 300;
 
-/** The same schema with numbers as the keys of an empty map. An item that holds one is read field by field. */
-const byField = (shape) => t.struct({ data: typeOf(t, shape), other: t.map(t.counter(), { keys: "number" }) });
-const flat = (shape) => t.struct({ data: typeOf(t, shape), other: t.map(t.counter()) });
+/** An item with a value that fails its check is read field by field. Neither schema shows that value. */
+const byField = (shape) => t.struct({ data: typeOf(t, shape), other: t.lwwRegister({ check: () => false }) });
+const flat = (shape) => t.struct({ data: typeOf(t, shape), other: t.lwwRegister({ key: "empty" }) });
+const unchecked = (shape) => t.struct({ data: typeOf(t, shape), other: t.lwwRegister() });
 
 /** The paths of the objects that two snapshots share. */
 function shared(one, other, path = "", paths = new Set()) {
@@ -36,14 +37,14 @@ function lookupsOf(work) {
 }
 
 test("items that are read in one buffer show and share what they do when they are read field by field", () => {
-  const reached = new Map(["map", "wholeMap", "orSet", "lwwMap", "mvRegister", "json", "wholeJson", "list"].map((kind) => [kind, 0]));
+  const reached = new Map(["map", "wholeMap", "orSet", "lwwMap", "mvRegister", "json", "wholeJson", "list", "tree", "richText"].map((kind) => [kind, 0]));
   for (let seed = SEED * HISTORIES; seed < (SEED + 1) * HISTORIES; seed++) {
     const dice = new Dice().reset(seed);
     const [shape, list] = [dice.shape(dice.below(3), false), dice.of(["list", "wholeList"])];
     const open = (item, initial) => createDoc({ schema: { items: t[list](item(shape)) }, documentId: "d", initial });
-    const first = open(byField);
-    first.root.items.assign(dice.some(2, 4, () => ({ data: dice.data(shape) })));
-    const writers = [first, open(byField, first.encode())];
+    const first = open(unchecked);
+    first.root.items.assign(dice.some(2, 4, () => ({ data: dice.data(shape), other: 0 })));
+    const writers = [first, open(unchecked, first.encode())];
     const edit = (doc) => {
       const { data } = doc.root.items.at(dice.below(doc.root.items.length));
       data.assign(dice.vary(shape, data.snapshot()));
@@ -53,6 +54,7 @@ test("items that are read in one buffer show and share what they do when they ar
     first.merge(writers[1].encode());
 
     const readers = [flat, byField].map((item) => open(item, first.encode()));
+    for (const doc of readers) doc.onNotice(() => {});
     if (dice.oneIn(2)) for (const doc of readers) doc.root.items.subscribe(() => {});
     const [lookups, without] = readers.map((doc) => lookupsOf(() => doc.root.items.snapshot()));
     assert.ok(without > 0);

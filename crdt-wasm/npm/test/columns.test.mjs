@@ -8,9 +8,10 @@ import { portPair } from "crdt-wasm/testing";
 import { openVersions } from "crdt-wasm/versions";
 
 import { SEED } from "./chance.mjs";
-import { Dice, isList, spell, typeOf } from "./events/shapes.mjs";
+import { Dice, isList, mapValues, spell, typeOf } from "./events/shapes.mjs";
 import { sleep } from "./wait.mjs";
 import { seam } from "../dist/ffi/wasm.js";
+import { Cache } from "../dist/fields/rich/cache.js";
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
 
@@ -100,6 +101,23 @@ const INSIDE = {
 for (const [name, [inner, dataOf, rankOf]] of Object.entries(INSIDE)) {
   const read = (list) => [...list].map((item, nth) => cardOf(rankOf(item.inner, nth)));
   WAYS[`a ${name} in each item`] = [t.list(t.struct({ inner })), (size) => times(size, (rank) => ({ inner: dataOf(rank) })), read];
+}
+
+/** Each field whose snapshot is more than its plain data has a type, the data for a rank, and a function that returns the rank. */
+const cellOf = (rank) => [{ content: [{ embed: { type: "table" }, rows: [{ cells: [{ blocks: `${rank}` }, {}] }] }] }];
+const SNAPSHOTS = {
+  tree: [t.tree(t.lwwRegister()), (rank) => ({ root: [{ data: 0, children: [{ data: rank }] }] }), ({ root }) => root[0].children[0].data],
+  "large map": [t.map(t.lwwRegister(), { large: true }), (rank) => ({ rank }), (map) => map.get("rank")],
+  "large map of values": [t.lwwMap({ large: true }), (rank) => ({ rank }), (map) => map.get("rank")],
+  "map of numbers": [t.map(t.lwwRegister(), { keys: "number" }), (rank) => new Map([[2.5, rank]]), (map) => map[2.5]],
+  "register with a check": [t.lwwRegister({ check: Number.isInteger }), (rank) => rank, (rank) => rank],
+  richText: [t.richText(), (rank) => (rank % 100 ? undefined : `${rank}`), ([{ content }], nth) => Number(content[0]?.text ?? (nth % 100 && nth))],
+  table: [t.richText(), (rank) => (rank % 100 ? undefined : cellOf(rank)), (blocks, nth) => Number(JSON.stringify(blocks).match(/"text":"(\d+)"/)?.[1] ?? (nth % 100 && nth))],
+};
+for (const [name, [inner, dataOf, rankOf]] of Object.entries(SNAPSHOTS)) {
+  const filled = [t.list(t.struct({ inner })), (size) => times(size, (rank) => ({ inner: dataOf(rank) }))];
+  WAYS[`a ${name} in each item, by snapshot`] = [...filled, (list) => list.snapshot().map((item, nth) => cardOf(rankOf(item.inner, nth)))];
+  WAYS[`a ${name} in each item, by their snapshots`] = [...filled, (list) => [...list].map((item, nth) => cardOf(rankOf(item.inner.snapshot(), nth)))];
 }
 WAYS["a list, by iteration after its snapshot"] = [t.list(card), cards, (list) => list.snapshot() && [...list].map(readCard)];
 WAYS["a set under each key"] = [t.map(t.orSet()), (size) => byKey(size, (nth) => [nth]), (map, size) => times(size, (nth) => map.get(key(nth)).has(nth) && cardOf(nth))];
@@ -243,6 +261,44 @@ test("a snapshot leaves out a value that fails its check, wherever that lies in 
   }
 });
 
+test("a value that fails its check makes only its own entry cost calls, and gives its notice only when that is read", async () => {
+  const [few, many] = [FEW, MANY].map((size) => {
+    const initial = loaded(t.list(t.lwwRegister()), times(size, (nth) => nth)).encode();
+    const doc = createDoc({ schema: { field: t.list(t.lwwRegister({ check: (value) => value !== 500 })) }, documentId: "d", initial });
+    const misfits = [];
+    doc.inside.core.misfit = (_, value) => misfits.push(value);
+    const { field } = doc.root;
+    assert.deepEqual(times(400, (nth) => field.at(nth).snapshot()), times(400, (nth) => nth));
+    assert.deepEqual(misfits, []);
+
+    const { calls } = counted(() => assert.deepEqual(field.snapshot(), times(size, (nth) => (nth === 500 ? undefined : nth))));
+    assert.deepEqual(misfits, [500]);
+    return calls;
+  });
+  assert.equal(many, few);
+});
+
+test("an edit in a tree, a large map or a rich text that was read with its entry keeps the other parts of the snapshot", () => {
+  const item = t.struct({ tree: t.tree(t.text()), map: t.map(t.orSet(), { large: true, keys: "number" }), body: t.richText() });
+  const data = { tree: { root: [{ data: "a" }, { data: "b", children: [{ data: "c" }] }] }, map: new Map([[10, [1]], [9, [2]], [0.5, [3]]]), body: "one\ntwo" };
+  const doc = loaded(t.list(item), [data, data]);
+  const { field } = doc.root;
+  const before = field.snapshot();
+
+  const { tree, map, body } = field.at(0);
+  tree.get(before[0].tree.root[0].id).insert(1, "!");
+  map.get(9).add(4);
+  body.insert(body.length, "!");
+  const after = field.snapshot();
+  assert.deepEqual(after, createDoc({ schema: { field: t.list(item) }, documentId: "d", initial: doc.encode() }).root.field.snapshot().map((each, nth) => ({ ...each, map: after[nth].map })));
+  assert.deepEqual([...after[0].map], [[9, [2, 4]], [10, [1]], [0.5, [3]]]);
+  for (const partOf of [(all) => all[1], ([first]) => first.tree.root[1], ([first]) => first.map.get(10), ([first]) => first.body[0]]) assert.equal(partOf(after), partOf(before));
+
+  // The old snapshot still serves as a base.
+  body.assign("One\ntwo", { base: before[0].body });
+  assert.match(body.toString(), /One\ntwo!$/);
+});
+
 const KEYS = { text: [..."abcd"], number: [0, 1, 2.5, -7] };
 
 /** Reads all that a column can answer at and below a field. It adds the entries that it meets to `met`. */
@@ -260,6 +316,28 @@ function readAll(shape, field, met) {
   if (kind.endsWith("Set")) return [field.size, [...field], ["x", "y", "z", 1, 2, [1]].map((element) => field.has(element))];
   if (kind === "mvRegister") return [field.conflict, field.values];
   return /text$/i.test(kind) ? [field.length, field.toString()] : field.value;
+}
+
+/** Makes the snapshot of a field from single reads of its leaves. */
+function madeByObjects(shape, field) {
+  const { kind, item, fields, options } = shape;
+  const inner = (entry) => madeByObjects(item, entry);
+  const node = (id) => ({ id, data: inner(field.get(id)), children: field.children(id).map(node) });
+
+  if (fields) return Object.fromEntries(Object.keys(fields).map((name) => [name, madeByObjects(fields[name], field[name])]));
+  if (kind === "tree") return Object.fromEntries(["root", "bin", "strays"].map((top) => [top, field.children(top).map(node)]));
+  if (isList(shape)) return [...field].map(inner);
+  if (kind === "richText") return new Cache(field.stored).snapshot();
+  if (!item && kind !== "lwwMap") return field.snapshot();
+
+  const entries = [...field].map(([name, value]) => [name, item ? inner(value) : value]).filter(([, value]) => value !== undefined);
+  return options.large ? new Map(entries) : Object.fromEntries(entries);
+}
+
+/** Gives large maps their entries as an array, so that their order counts. */
+function comparable(snapshot) {
+  if (Object(snapshot) !== snapshot) return snapshot;
+  return snapshot[Symbol.iterator] ? Array.from(snapshot, comparable) : mapValues(snapshot, comparable);
 }
 
 /** Runs a function as if each read of a document were the first one after an edit, or one of a long series. */
@@ -303,6 +381,7 @@ async function runHistory(seed) {
     const read = () => [[shape, doc.root.field], ...entries].map((each) => readAll(...each, doc === here ? met : new Map()));
     try {
       assert.deepEqual(reading(doc, true, read), reading(doc, false, read));
+      if (met.withSnapshots && !moment.startsWith("in a port")) assert.deepEqual(comparable(doc.root.field.snapshot()), comparable(madeByObjects(shape, doc.root.field)));
     } catch (error) {
       // What a listener throws does not reach the caller of the edit.
       failures.push(`seed ${seed}, ${moment}, ${spell(shape)}: ${error.stack}`);

@@ -11,7 +11,9 @@ const SIZES = [
 
 /** The most blocks of JavaScript for a row, however many cells it has. The change of one cell takes about 100. */
 const BLOCKS_MAX = 150;
-/** The most instructions, as a share of those that a listener of every cell causes. */
+/** The same with a listener of changes, which also keeps the list of the rows. */
+const UNREAD_BLOCKS_MAX = 450;
+/** The most instructions, as a share of those that a report of every cell takes. */
 const SHARE_MAX = 0.8;
 /** The most instructions with a subscriber inside one row, as a multiple of those without. That row may cost ten. */
 const INSIDER_MAX = 1.25;
@@ -40,7 +42,7 @@ function costOf(f) {
 }
 
 for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
-  const open = (initial) => createDoc({ schema: { table: type }, documentId: "d", initial });
+  const open = (initial) => createDoc({ schema: { table: type, title: t.text() }, documentId: "d", initial });
 
   /** Clears a table, and undoes and redoes that, while `listen` has added listeners. Returns the cost of each step. */
   function costsOf({ rows, columns }, listen) {
@@ -78,7 +80,22 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
       });
       assert.equal(heard, 2 * Object.keys(byRow).length);
 
-      const byCell = costsOf(size, (_, doc) => doc.onChange(({ changes }) => changes));
+      // A subscriber that waits for a row makes the wasm report each cell.
+      const byCell = costsOf(size, (table, doc) => {
+        doc.onChange(({ changes }) => changes);
+        doc.inside.core.awaited.add(table);
+        doc.inside.core.listen();
+      });
+
+      // A listener that does not read the changes gets the data of each row in one piece.
+      const unread = costsOf(size, (_, doc) => doc.onChange(() => {}));
+      for (const [step, { instructions, blocks }] of Object.entries(unread)) {
+        const share = instructions / byCell[step].instructions;
+        const blocksPerRow = Math.round(blocks / size.rows);
+        const line = `${step}: ${share.toFixed(2)} of the instructions, and ${blocksPerRow} blocks a row with onChange`;
+        context.diagnostic(line);
+        assert.ok(share <= SHARE_MAX && blocksPerRow <= UNREAD_BLOCKS_MAX, line);
+      }
 
       for (const [step, { instructions, blocks }] of Object.entries(byRow)) {
         const share = instructions / byCell[step].instructions;
@@ -90,11 +107,14 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
 
       // A subscriber of one cell needs the cells of its own row only.
       const inside = costsOf(size, (table) => first(table).cells.get("c0").subscribe(() => {}));
-      for (const [step, { instructions }] of Object.entries(inside)) {
-        const multiple = instructions / byRow[step].instructions;
-        const line = `${step}: ${multiple.toFixed(2)} times the instructions with a subscriber of a cell`;
-        context.diagnostic(line);
-        assert.ok(multiple <= INSIDER_MAX, line);
+      const beside = costsOf(size, (_, doc) => doc.onChange(doc.root.title, () => assert.fail("it has not changed")));
+      for (const [who, costs] of Object.entries({ "a subscriber of a cell": inside, "onChange of another field": beside })) {
+        for (const [step, { instructions }] of Object.entries(costs)) {
+          const multiple = instructions / byRow[step].instructions;
+          const line = `${step}: ${multiple.toFixed(2)} times the instructions with ${who}`;
+          context.diagnostic(line);
+          assert.ok(multiple <= INSIDER_MAX, line);
+        }
       }
     });
   }

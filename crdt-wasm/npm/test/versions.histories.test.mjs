@@ -20,6 +20,8 @@ function changesByMerge(schema, earlier, later) {
   using doc = createDoc({ schema, initial: earlier });
   using expected = createDoc({ schema, initial: later });
   const changes = [];
+  // A subscriber that waits for an item makes the wasm report each place, which gives the order of a diff.
+  doc.inside.core.awaited.add(doc.inside.core.root);
   doc.onChange((batch) => void changes.push(...batch.changes));
   doc.merge(later);
   return Buffer.from(doc.encode()).subarray(18, -8).equals(expected.encode().subarray(18, -8)) ? changes : undefined;

@@ -334,7 +334,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
       const { path } = first;
       const changes = all.filter((change) => path.every((step, depth) => step === change.path[depth]));
       if (changes.length > 0) listener({ changes, origin, local });
-    });
+    }, first.path);
   }
 
   /**

@@ -145,7 +145,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   /** @internal */
   override assume(snapshot: MapSnapshot<string, T, L>): void {
     super.assume(snapshot);
-    this.#sorted.assume(...entriesOf<T>(snapshot), snapshot);
+    this.#sorted.assume(...entriesOf<string, T>(snapshot), snapshot);
   }
 
   /** @internal */

@@ -1,7 +1,7 @@
 import { expectScan, lookUp, tableAhead, UNREAD } from "./column.js";
 import { Entries } from "./entries.js";
 import { ItemData } from "./plain/assign.js";
-import { entriesOf, type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
+import { entriesOf, type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { Table } from "./table.js";
 import { keysOf, type Tree } from "./tree.js";
@@ -130,9 +130,15 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   /** @internal */
   override assume(snapshot: MapSnapshot<K, S, L>): void {
     super.assume(snapshot);
-    const [keys, values] = entriesOf<S>(snapshot) as [K[], S[]];
+    const [keys, values] = entriesOf<K, S>(snapshot, this.type.keys);
     this.assumeEntries(keys, values);
     this.#sorted.assume(keys, values, snapshot);
+  }
+
+  /** @internal */
+  override entryIn(snapshot: MapSnapshot<K, S, L>, key: K): unknown {
+    if (snapshot instanceof TreeMap) return snapshot.get(key) ?? UNREAD;
+    return Object.hasOwn(snapshot, key) ? (snapshot as Record<K, S>)[key] : UNREAD;
   }
 
   /** @internal */
@@ -184,7 +190,7 @@ export class MapField<F, S, K extends string | number = string, L extends boolea
       if (!isThere && item?.addAsRow(bytes, 0)) return this.get(key);
 
       const write = item?.plan();
-      if (isThere) this.delete(key);
+      if (isThere) this.edit((doc, handle) => seam.remove_keys(doc, handle, bytes, 1));
       this.create(key);
       write?.(this.child(key));
       return this.get(key);
@@ -206,11 +212,11 @@ export class MapField<F, S, K extends string | number = string, L extends boolea
   /** Removes a key, with all that this replica has seen under it. @returns whether there was something. */
   delete(key: K): boolean {
     const bytes = this.bytesOf(key);
-    return this.edit((doc, handle) => seam.remove_keys(doc, handle, bytes));
+    return this.edit((doc, handle) => seam.remove_keys(doc, handle, bytes, 0));
   }
 
   /** Removes all keys, with all that this replica has seen under them. */
   clear(): void {
-    this.edit((doc, handle) => seam.remove_keys(doc, handle, new Uint8Array()));
+    this.edit((doc, handle) => seam.remove_keys(doc, handle, new Uint8Array(), 0));
   }
 }

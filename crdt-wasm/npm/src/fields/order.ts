@@ -1,3 +1,5 @@
+import { TreeMap } from "./snapshot.js";
+
 /** Where the items come from. */
 export interface Source<V> {
   readAll(): [ids: string[], values: V[]];
@@ -15,16 +17,29 @@ const SEARCHED_MAX = 4;
 /** The ids of the items in each snapshot of a list. By them, `assign` finds the items of an older one. */
 export const idsOfSnapshots = new WeakMap<readonly unknown[], readonly string[]>();
 
-/** Whether two plain snapshots have the same content, and their lists the same items. */
-export function isSame(one: unknown, other: unknown): boolean {
-  if (one === other) return true;
-  if (Object(one) !== one || Object(other) !== other || Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
-  const ones = partsOf(one as object);
-  const others = partsOf(other as object);
-  return ones.length === others.length && ones.every((part, at) => isSame(part, others[at]));
+/** The revision from which the snapshot of a rich text was read. Equal blocks of another one may have other characters. */
+export const revisionsOfSnapshots = new WeakMap<object, string>();
+
+/** Whether two snapshots have the same content, and their lists the same items. A tree may be deeper than the stack. */
+export function isSame(first: unknown, second: unknown): boolean {
+  const pairs = [first, second];
+  while (pairs.length > 0) {
+    const [other, one] = [pairs.pop(), pairs.pop()];
+    if (one === other) continue;
+    if (Object(one) !== one || Object(other) !== other || Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+    const ones = partsOf(one as object);
+    const others = partsOf(other as object);
+    if (ones.length !== others.length) return false;
+    ones.forEach((part, at) => part !== others[at] && pairs.push(part, others[at]));
+  }
+  return true;
 }
 
-const partsOf = (snapshot: object): unknown[] => [...(idsOfSnapshots.get(snapshot as []) ?? Object.keys(snapshot)), ...Object.values(snapshot)];
+function partsOf(snapshot: object): unknown[] {
+  if (snapshot instanceof TreeMap) return [...snapshot.keys(), ...snapshot.values()];
+  const revision = revisionsOfSnapshots.get(snapshot);
+  return revision ? [revision] : [...(idsOfSnapshots.get(snapshot as []) ?? Object.keys(snapshot)), ...Object.values(snapshot)];
+}
 
 /** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
 export class Order<V> {

@@ -1,6 +1,6 @@
 import { byCodePoint } from "../base/values.js";
 import { define } from "./plain/read.js";
-import { find, type Key, leaves, type Tree } from "./tree.js";
+import { byEncoding, find, type Key, leaves, type Tree, treeOf } from "./tree.js";
 
 /**
  * The snapshot of a map with `{ large: true }`. It never changes, and its keys are sorted. It shares what did not change with the
@@ -27,10 +27,20 @@ export function snapshotOf<K extends Key, V, L extends boolean>(tree: Tree<K, V>
   return (large ? new TreeMap(tree) : recordOf(tree)) as MapSnapshot<K, V, L>;
 }
 
-/** @internal The keys and values of a plain snapshot whose keys are texts, sorted by key. */
-export function entriesOf<V>(snapshot: object): [keys: string[], values: V[]] {
-  const keys = Object.keys(snapshot).sort(byCodePoint);
-  return [keys, keys.map((key) => (snapshot as Record<string, V>)[key] as V)];
+/** @internal The snapshot of keys in the order of the wasm, and their values. */
+export function snapshotOfEntries(keys: readonly Key[], values: readonly unknown[], large: boolean | undefined): unknown {
+  if (large) return new TreeMap(treeOf(keys, values));
+  const record = {};
+  keys.forEach((key, at) => define(record, key as string, values[at]));
+  return Object.freeze(record);
+}
+
+/** @internal The keys and values of a snapshot, sorted by key. `keyType` is the option `keys` of its map. */
+export function entriesOf<K extends Key, V>(snapshot: object, keyType?: string): [keys: K[], values: V[]] {
+  if (snapshot instanceof TreeMap) return [[...snapshot.keys()], [...snapshot.values()]];
+  const names = Object.keys(snapshot);
+  const keys = (keyType === "number" ? names.map(Number).sort(byEncoding) : names.sort(byCodePoint)) as K[];
+  return [keys, keys.map((key) => (snapshot as Record<K, V>)[key])];
 }
 
 /** @internal */

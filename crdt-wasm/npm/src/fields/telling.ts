@@ -5,6 +5,8 @@
 // - A raw change gives a place, by a handle and the steps below it, and what a reader observed there before and after.
 // - A fill is a group of new items or keys that were written at once. Its rows are their encoded data, which is decoded
 //   only when a listener reads the changes.
+// - The content of an item that has come or gone whole is one raw change with its data. That, too, is decoded only
+//   when a listener reads the changes.
 // - A mirror is the last known content of a field of JSON. Comparing the field with it gives the changes.
 import type { Path } from "../base/field.js";
 import { once } from "../base/once.js";
@@ -12,16 +14,19 @@ import { encodeValue, type Value } from "../base/values.js";
 import { Observation, StepType } from "../ffi/tables.js";
 import type { Base } from "./base.js";
 import type { Change } from "./change.js";
-import type { Observed, RawChange } from "./changes.js";
+import { ABSENT, type Observed, PRESENT, type RawChange } from "./changes.js";
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";
 import { JsonRoot } from "./json/field.js";
-import { changesOfNew, JsonMirror } from "./json/mirror.js";
+import { changesOfNew, changesOfRemoved, JsonMirror } from "./json/mirror.js";
+import { Known } from "./known.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
 import { TreeField } from "./movable/field.js";
 import { type FillPart, type LazyChanges, type OverwrittenPart, type Reports, Section } from "./parts.js";
+import { PathMap } from "./paths.js";
+import { contentsOfItem } from "./plain/content.js";
 import type { RawStep } from "./plain/read.js";
 import { type Contents, contentsOf, type NewKey } from "./rows/contents.js";
 import type { Fill } from "./rows/fill.js";
@@ -62,28 +67,49 @@ interface Place {
   readonly inJson?: readonly RawStep[];
 }
 
-/**
- * Makes the change events of one document. A report does not say that a key of a map appeared or vanished, so this
- * class compares with the keys that were there before. It keeps those, and a mirror of all JSON, as long as somebody
- * listens.
- */
+/** Makes the change events of one document, as long as somebody listens. It tells only of the fields that it covers. */
 export class Telling {
   readonly #core: Core;
-  /** The keys that listeners know of each map that is not empty, by the id of the map. */
-  readonly #knownKeys = new Map<string, Set<Key>>();
-  /** The mirror of each field of JSON that is not empty, by the id of the field. */
-  readonly #mirrors = new Map<string, JsonMirror>();
-  /**
-   * Rows whose maps and JSON are not in `#knownKeys` and `#mirrors` yet. They are read when a map or a mirror is
-   * missing, or something is removed.
-   */
-  readonly #unreadRows: (() => Contents)[] = [];
+  readonly #known = new Known();
   /** The mirrors that were written, and the changes of new JSON, in the order in which they will be told. */
   readonly #written = new Map<JsonMirror | LazyChanges, JsonRoot | undefined>();
 
-  constructor(core: Core) {
+  /** The fields that it covers, in the order in which they were added. None lies in a container. */
+  readonly fields = new Set<Base<unknown>>();
+
+  constructor(core: Core, fields: Iterable<Base<unknown>> = [core.root]) {
     this.#core = core;
-    this.#scanFields(core.root);
+    for (const field of fields) this.cover(field);
+  }
+
+  /** Tells of a field from now on. Returns whether that is new. */
+  cover(field: Base<unknown>): boolean {
+    if (this.covers(field.handle as number)) return false;
+    this.#scanFields(field);
+    this.fields.add(field);
+    return true;
+  }
+
+  /** Whether it tells of the place with this handle. */
+  covers(handle: number): boolean {
+    let at = this.#core.nodes.get(handle);
+    while (at && !this.fields.has(at)) at = at.up;
+    return at !== undefined;
+  }
+
+  /** Reads the fields again that were added after the first `count`, as edits that they have seen were rolled back. */
+  rescanFrom(count: number): void {
+    const added = [...this.fields].slice(count);
+    if (added.length === 0) return;
+    for (const field of added) this.fields.delete(field);
+
+    const forget = (at: Base<unknown>): void => {
+      if (this.fields.has(at)) return;
+      if (!at.type.fields) return this.#known.forget(at.path);
+      for (const name of Object.keys(at.type.fields)) forget(at.child(name));
+    };
+    added.forEach(forget);
+    for (const field of added) this.cover(field);
   }
 
   /** Whether changes of JSON wait until all that is in the document was reported. */
@@ -93,15 +119,13 @@ export class Telling {
 
   /** Returns what listeners know of the field of JSON at a path, unless that is empty. */
   mirrorAt(path: Path): JsonMirror | undefined {
-    const id = JSON.stringify(path);
-    if (!this.#mirrors.has(id)) this.#readRows();
-    return this.#mirrors.get(id);
+    return this.#known.mirrorAt(path);
   }
 
   /** Returns the mirror of a field, creating it if needed, and queues it for `#tellJson` to compare with the field. */
   #writtenMirror(at: JsonRoot): JsonMirror {
     const mirror = this.mirrorAt(at.path) ?? new JsonMirror();
-    this.#mirrors.set(idOf(at), mirror);
+    this.#known.setMirror(at.path, mirror);
     this.#written.set(mirror, at);
     return mirror;
   }
@@ -112,36 +136,23 @@ export class Telling {
   #refreshMirror(at: JsonRoot, mirror: JsonMirror, changes?: Changes): void {
     this.#written.delete(mirror);
     // `follow` reads the places that were noted in the mirror from the field again.
-    if (mirror.follow(at, changes).isEmpty) this.#mirrors.delete(idOf(at));
-    else this.#mirrors.set(idOf(at), mirror);
+    this.#known.setMirror(at.path, mirror.follow(at, changes).isEmpty ? undefined : mirror);
   }
 
   /**
    * Records the present keys of all maps and the content of all JSON at or below a field, as the base for comparisons.
    */
   #scanFields(at: Base<unknown>): void {
-    if (!hasMap(at.type)) return;
+    if (!hasMap(at.type) || this.fields.has(at)) return;
     if (at instanceof JsonRoot) this.#refreshMirror(at, new JsonMirror());
     if (at instanceof StructField)
       for (const name of Object.keys(at.type.fields ?? {})) this.#scanFields(at.part(name));
     if (at instanceof GrowMap) {
       const keys = at.readKeys();
-      if (keys.length > 0) this.#knownKeys.set(idOf(at), new Set(keys));
+      if (keys.length > 0) this.#known.setKeys(at.path, new Set(keys));
       if (hasMap(at.type.item)) for (const key of keys) this.#scanFields(at.entry(key) as Base<unknown>);
     }
     if (hasItems(at)) for (const id of at.readIds()) this.#scanFields(at.entry(id));
-  }
-
-  /** Decodes the rows that were put off, and records their keys and JSON as known to listeners. */
-  #readRows(): void {
-    for (const contents of this.#unreadRows.splice(0)) {
-      const { keys, json } = contents();
-      for (const { map, key } of keys) {
-        const id = JSON.stringify(map);
-        this.#knownKeys.set(id, (this.#knownKeys.get(id) ?? new Set<Key>()).add(key));
-      }
-      for (const [field, value] of json) this.#mirrors.set(JSON.stringify(field), new JsonMirror(value));
-    }
   }
 
   /**
@@ -150,9 +161,13 @@ export class Telling {
    */
   tell(reports: Reports, isStepwise: boolean): Changes {
     const collector = new ChangeCollector(isStepwise);
+    // The changes inside a content must combine with any others there.
+    let isLazy: boolean | undefined;
     for (const parts of reports) {
       for (const part of parts) {
-        if ("handle" in part) this.#tellChange(part, collector);
+        if ("handle" in part && isContent(part))
+          this.#tellContent(part, collector, (isLazy ??= !this.isBehind && areContentsApart(reports)));
+        else if ("handle" in part) this.#tellChange(part, collector);
         else if ("fill" in part) this.#tellFill(part, collector);
         else this.#tellOverwritten(part, collector, parts.length > 1);
       }
@@ -167,8 +182,9 @@ export class Telling {
     }
 
     for (const [fill, { at, contents }] of collector.fills) {
-      if (hasMap(fill.isContent ? at.type : at.type.item)) this.#unreadRows.push(contents);
+      if (hasMap(fill.isContent ? at.type : at.type.item)) this.#known.addRows(contents);
     }
+    for (const path of collector.removed) this.#known.readItemsAround(path);
     return told.filter((each) => typeof each === "function" || !isEmptyGroup(each));
   }
 
@@ -197,7 +213,8 @@ export class Telling {
     if (collector.isStepwise || isTombstone) collector.endMerge();
 
     // Something was removed. Decode and drop the unread rows now, or they would keep its data in memory for ever.
-    if (was === Observation.Present && is === Observation.Absent) this.#readRows();
+    const isRemoval = was === Observation.Present && is === Observation.Absent;
+    if (isRemoval) this.#known.readRows();
 
     // Only `Absent` and `Present` are that low: the change says whether something is there.
     const isPresence = was <= Observation.Present && is <= Observation.Present;
@@ -207,6 +224,7 @@ export class Telling {
     // A tombstone has no change of its own. It may have made a key above it come or go, which `#locate` has noted.
     if (!place || isTombstone) return;
     const { at, element, entry, item } = place;
+    if (isRemoval && this.#known.hasUnreadItems) collector.removed.push(item ? [...at.path, item] : at.path);
     if (item !== undefined) return collector.note(at, item, raw);
 
     // Only a rich text is observed as a revision.
@@ -219,6 +237,37 @@ export class Telling {
 
     const change = entry === undefined ? changeOf(at, raw) : registerChange([...at.path, entry], raw);
     if (change) collector.changes.push(change);
+  }
+
+  /** Passes on the content of an item, a node or a key. With `isLazy` it is decoded only if a listener reads it. */
+  #tellContent(raw: RawChange, collector: ChangeCollector, isLazy: boolean): void {
+    const at = this.#locate(raw, false, collector)?.at;
+    if (!at) return;
+    const { type, path } = at;
+    const hasCome = raw.after.content !== undefined;
+    const content = (raw.after.content ?? raw.before.content) as Uint8Array;
+    const read = () => contentsOfItem(content, type, path, hasCome);
+
+    if (!isLazy) {
+      const { changes, keys, json } = read();
+      const fieldAt = (inner: Path) =>
+        inner.slice(path.length).reduce((field: Base<unknown>, name) => field.child(name as Key), at);
+      for (const change of changes) collector.add(change, fieldAt);
+      for (const { map, key } of keys) collector.keysOf(fieldAt(map) as AnyMap).set(key, false);
+      for (const [field] of json) this.#writtenMirror(fieldAt(field) as JsonRoot).note([]);
+      return;
+    }
+
+    const contents = once(read);
+    collector.changes.push(() => contents().changes);
+    if (!hasMap(type)) return;
+    const changesOfJson = hasCome ? changesOfNew : changesOfRemoved;
+    this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfJson(field, value)), undefined);
+    collector.maps.push(() => changesOfNewMaps(contents().keys, false, hasCome));
+
+    // It keeps only the bytes, and not the changes that a listener has had made of them.
+    if (hasCome) this.#known.addItem(path, () => contentsOfItem(content, type, path, true));
+    else this.#known.forget(path);
   }
 
   /**
@@ -286,6 +335,7 @@ export class Telling {
     isPresence: boolean,
     collector: ChangeCollector,
   ): Place | undefined {
+    if (!this.covers(handle)) return undefined;
     let at = this.#core.nodes.get(handle);
     for (let depth = 0; depth < steps.length; depth++) {
       const { tag, value } = steps[depth] as RawStep;
@@ -315,9 +365,8 @@ export class Telling {
    * `keys`, true marks a key that is certainly present, which saves a lookup.
    */
   #compareKeys({ map, keys }: WrittenKeys, told: Changes): void {
-    const id = idOf(map);
-    if (!this.#knownKeys.has(id)) this.#readRows();
-    const known = this.#knownKeys.get(id) ?? new Set();
+    const { path } = map;
+    const known = this.#known.keysAt(path) ?? new Set();
 
     const added: Value[] = [];
     const removed: Value[] = [];
@@ -329,9 +378,8 @@ export class Telling {
       else known.delete(key);
     }
 
-    if (known.size > 0) this.#knownKeys.set(id, known);
-    else this.#knownKeys.delete(id);
-    if (added.length + removed.length > 0) told.push({ path: map.path, kind: "map", added, removed });
+    this.#known.setKeys(path, known);
+    if (added.length + removed.length > 0) told.push({ path, kind: "map", added, removed });
   }
 }
 
@@ -342,6 +390,8 @@ class ChangeCollector {
   readonly maps: (WrittenKeys | LazyChanges)[] = [];
   /** The container of each fill, and a function that decodes its rows once. */
   readonly fills = new Map<Fill, { readonly at: Base<unknown>; readonly contents: () => Contents }>();
+  /** The paths of what was removed, as far as unread content may lie there. */
+  readonly removed: Path[] = [];
 
   /** The written keys by the handle or the id of their map. The garbage collector decides how many objects stand for it. */
   readonly #keys = new Map<number | string, Map<Key, boolean>>();
@@ -402,7 +452,7 @@ class ChangeCollector {
   }
 
   /** Records that an element, an item or a node was added, removed or moved. */
-  note(at: Base<unknown>, item: Value, { before, after }: RawChange): void {
+  note(at: Base<unknown>, item: Value, { before, after }: Pick<RawChange, "before" | "after">): void {
     const group = this.#groupOf(at);
     if (before.index !== undefined)
       this.#pendingSteps.push([group, { action: "remove", index: before.index, id: item as string }]);
@@ -412,6 +462,17 @@ class ChangeCollector {
     const key = hasItems(at) ? (item as string) : encodeValue(item).toHex();
     const was = group.items.get(key)?.[1] ?? before.tag === Observation.Present;
     group.items.set(key, [item, was, after.tag === Observation.Present]);
+  }
+
+  /** Adds a finished change inside a content. That of a set, a list or a tree joins the others of its field. */
+  add(change: Change, fieldAt: (path: Path) => Base<unknown>): void {
+    if (change.kind === "richText") return this.noteRichText(fieldAt(change.path));
+    if (!("added" in change)) return void this.changes.push(change);
+
+    const at = fieldAt(change.path);
+    for (const item of change.added) this.note(at, item, { before: ABSENT, after: PRESENT });
+    for (const item of change.removed) this.note(at, item, { before: PRESENT, after: ABSENT });
+    if (change.kind === "list") for (const step of change.steps ?? []) this.#groupOf(at).change.steps?.push(step);
   }
 
   /** Each cell of a rich text has a change of its own, and all are told as one. */
@@ -481,16 +542,47 @@ function isEmptyGroup(change: Change): boolean {
 
 /**
  * Returns one change for each map inside the rows of a fill, with the keys that hold nothing but JSON last.
- * `areOnlyJson` selects the maps that have only such keys, or else the others.
+ * `areOnlyJson` selects the maps that have only such keys, or else the others. Unless they `haveCome`, they have gone.
  */
-function changesOfNewMaps(keys: readonly NewKey[], areOnlyJson: boolean): Change[] {
+function changesOfNewMaps(keys: readonly NewKey[], areOnlyJson: boolean, haveCome = true): Change[] {
   const inOrder = keys.toSorted((one, other) => Number(one.isOnlyJson) - Number(other.isOnlyJson));
   const changes: Change[] = [];
   for (const [path, own] of Map.groupBy(inOrder, ({ map }) => map)) {
-    if (own[0]?.isOnlyJson === areOnlyJson)
-      changes.push({ path: [...path], kind: "map", added: own.map(({ key }) => key), removed: [] });
+    if (own[0]?.isOnlyJson !== areOnlyJson) continue;
+    const names = own.map(({ key }) => key);
+    changes.push({ path: [...path], kind: "map", added: haveCome ? names : [], removed: haveCome ? [] : names });
   }
   return changes;
+}
+
+function isContent({ before, after }: RawChange): boolean {
+  return (before.content ?? after.content) !== undefined;
+}
+
+/** Returns whether no other part of a batch lies in one of its contents. */
+function areContentsApart(reports: Reports): boolean {
+  const pathOf = ({ handle, steps }: Pick<RawChange, "handle" | "steps">) => [
+    handle,
+    ...steps.map(({ value }) => value),
+  ];
+  const contents = new PathMap<true>();
+  const others: unknown[][] = [];
+  for (const part of reports.flat()) {
+    if ("places" in part) {
+      for (const place of part.places) others.push(pathOf(place));
+    } else if ("fill" in part) {
+      others.push(pathOf(part.fill));
+    } else if (isContent(part)) {
+      const path = pathOf(part);
+      if (contents.hasBelow(path) || contents.along(path).length > 0) return false;
+      contents.set(path, true);
+    } else {
+      // That the item itself has come or gone is no change inside it. But its data may be a single value.
+      const isPresence = part.before.tag <= Observation.Present && part.after.tag <= Observation.Present;
+      others.push(isPresence ? pathOf(part).slice(0, -1) : pathOf(part));
+    }
+  }
+  return others.every((path) => contents.along(path).length === 0);
 }
 
 /**

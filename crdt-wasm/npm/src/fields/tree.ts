@@ -106,6 +106,6 @@ function floor<K extends Key>(keys: readonly K[], key: K): number {
 }
 
 /** Orders numbers as the wasm does: the safe integers come before all others. */
-function byEncoding(one: number, other: number): number {
+export function byEncoding(one: number, other: number): number {
   return Number(Number.isSafeInteger(other)) - Number(Number.isSafeInteger(one)) || one - other;
 }

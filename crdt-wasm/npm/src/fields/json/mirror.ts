@@ -290,6 +290,13 @@ export function changesOfNew(path: Path, value: JsonObject): Change[] {
   return changes;
 }
 
+/** Returns the changes that empty a field with this object. */
+export function changesOfRemoved(path: Path, value: JsonObject): Change[] {
+  const changes: Change[] = [];
+  new Cell(value).replace(Object.freeze({}), [changes, path]);
+  return changes;
+}
+
 function updatesOf(fill: Fill): Update[] {
   const { names, isList, index } = fill;
   const values = isList ? readArray(fill.read()) : readKeyedValues(fill.read());

@@ -7,11 +7,11 @@ import { answerOf, seam } from "../../ffi/wasm.js";
 import { ItemData } from "../plain/assign.js";
 import type { Base } from "../base.js";
 import { forgetIndexes, lookUp, sizeAhead, UNREAD } from "../column.js";
-import { Entries } from "../entries.js";
+import { Entries, SEARCHED_MAX } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
 import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
-import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
+import { nodesIn, Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
 import { Table } from "../table.js";
 import type { TreeData } from "./data.js";
 import { Top, TreeAction, TreeQuestion } from "../../ffi/tables.js";
@@ -302,8 +302,31 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   /** @internal */
+  override assume(snapshot: TreeSnapshot<S>): void {
+    super.assume(snapshot);
+    const nodes = [...nodesIn(snapshot)];
+    this.assumeEntries(nodes.map(({ id }) => id), nodes.map(({ data }) => data));
+    this.#ownOutline.assume(snapshot);
+  }
+
+  /** @internal */
+  override entryIn(snapshot: TreeSnapshot<S>, id: string): unknown {
+    let left = SEARCHED_MAX;
+    for (const node of nodesIn(snapshot)) {
+      if (node.id === id) return node.data;
+      if (left-- === 0) break;
+    }
+    return UNREAD;
+  }
+
+  /** @internal */
   override make(last: TreeSnapshot<S> | undefined): TreeSnapshot<S> {
-    this.#outline ??= new Outline({
+    if (!this.core.isTold) this.#outline?.forget();
+    return this.#ownOutline.snapshot(last);
+  }
+
+  get #ownOutline(): Outline<S> {
+    return (this.#outline ??= new Outline({
       readAll: () => {
         this.core.wasRead(this.ask(seam.size));
         const [ids, parents] = this.#descendants();
@@ -315,8 +338,6 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
         return place;
       },
       look: (id) => this.keep(id),
-    });
-    if (!this.core.isTold) this.#outline.forget();
-    return this.#outline.snapshot(last);
+    }));
   }
 }

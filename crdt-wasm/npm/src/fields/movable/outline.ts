@@ -27,6 +27,36 @@ export interface Source<S> {
   look(id: string): S;
 }
 
+/** @internal A node as the wasm lists it: behind its parent, and behind all that is below its earlier siblings. */
+export interface OutlineRow<S> {
+  readonly id: string;
+  readonly depth: number;
+  readonly data: S;
+}
+
+/** @internal */
+export function snapshotOfRows<S>(rowsOf: (top: TreeTop) => readonly OutlineRow<S>[]): TreeSnapshot<S> {
+  const nodesBelow = (top: TreeTop) => {
+    // From the back, the children of a node are complete before it. Each depth gathers those that wait for their parent.
+    const waiting: TreeNode<S>[][] = [];
+    const take = (depth: number) => Object.freeze(waiting[depth]?.splice(0).reverse() ?? []);
+    for (const { id, depth, data } of rowsOf(top).toReversed()) (waiting[depth] ??= []).push(Object.freeze({ id, data, children: take(depth + 1) }));
+    return take(0);
+  };
+  return Object.freeze({ root: nodesBelow("root"), bin: nodesBelow("bin"), strays: nodesBelow("strays") });
+}
+
+/** @internal Iterates over the nodes of a snapshot, level by level. */
+export function* nodesIn<S>(snapshot: TreeSnapshot<S>): Generator<TreeNode<S>> {
+  const levels = TOPS.map((top) => snapshot[top]);
+  for (const siblings of levels) {
+    for (const node of siblings) {
+      yield node;
+      levels.push(node.children);
+    }
+  }
+}
+
 interface Row<S> {
   readonly id: string;
   up: Row<S> | undefined;
@@ -56,6 +86,21 @@ export class Outline<S> {
 
   forget(): void {
     this.#changed = undefined;
+  }
+
+  /** Takes a snapshot that was read with a container above. */
+  assume(snapshot: TreeSnapshot<S>): void {
+    const tops = TOPS.map((id) => ({ id, data: undefined as S, children: snapshot[id] }));
+    for (const node of [...tops, ...nodesIn(snapshot)]) {
+      const row = this.#row(node.id);
+      row.node = node;
+      row.data = node.data;
+      for (const child of node.children.map(({ id }) => this.#row(id))) {
+        child.up = row;
+        row.below.push(child);
+      }
+    }
+    this.#changed = new Set();
   }
 
   snapshot(last: TreeSnapshot<S> | undefined): TreeSnapshot<S> {

@@ -1,12 +1,9 @@
 // Plain data and paths, as crdt-core gives them.
 import type { Reader } from "../../base/bytes.js";
 import { byCodePoint, readValue, type Value } from "../../base/values.js";
-import { answerOf, seam } from "../../ffi/wasm.js";
-import type { Base } from "../base.js";
 import { readId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
 import type { AnyType, Schema } from "../schema.js";
-import type { Key } from "../tree.js";
 import { Form, StepType } from "../../ffi/tables.js";
 
 export interface RawStep {
@@ -53,8 +50,8 @@ export function define(record: Record<string, unknown>, key: string, value: unkn
   else record[key] = value;
 }
 
-/** Frozen data. The type gives the fields of structs their names. A snapshot of a map leaves out keys whose register is empty. */
-export function readData(from: Reader, type?: AnyType, isSnapshot = false): unknown {
+/** Frozen data. The type gives the fields of structs their names. */
+export function readData(from: Reader, type?: AnyType): unknown {
   const form = from.byte();
   switch (form) {
     case Form.Absent:
@@ -65,18 +62,19 @@ export function readData(from: Reader, type?: AnyType, isSnapshot = false): unkn
     case Form.Packed: {
       const items: unknown[] = [];
       items.length = from.u32();
-      for (let at = 0; at < items.length; at++) items[at] = readData(from, type?.json || type?.kind === "tree" ? type : type?.item, isSnapshot);
+      for (let at = 0; at < items.length; at++) items[at] = readData(from, type?.json || type?.kind === "tree" ? type : type?.item);
       idsOfSnapshots.set(items, form === Form.Packed ? idsOfPacked(items.length) : Array.from({ length: from.u32() }, () => readId(from)));
       // A rich text comes as its characters, and a hash.
       return type?.kind === "richText" ? items[0] : Object.freeze(items);
     }
     case Form.Map: {
-      if (type?.fields) return readStruct(from, type.fields, isSnapshot);
+      if (type?.fields) return readStruct(from, type.fields, (field) => readData(from, field));
       const record = {};
       for (let left = from.u32(); left > 0; left--) {
-        const key = String(readValue(from));
-        const value = readData(from, type?.json || (type?.kind === "tree" && key !== "data") ? type : type?.item, isSnapshot);
-        if (value !== undefined || !isSnapshot) define(record, key, value);
+        const key = readValue(from);
+        const value = readData(from, type?.json || (type?.kind === "tree" && key !== "data") ? type : type?.item);
+        // No key of a map in JavaScript is a bigint.
+        if (typeof key !== "bigint" || type?.keys !== "number") define(record, String(key), value);
       }
       return Object.freeze(record);
     }
@@ -91,7 +89,8 @@ export function readData(from: Reader, type?: AnyType, isSnapshot = false): unkn
 /** For each struct, the types by stored name, and the names with their places among those. */
 const layouts = new WeakMap<Schema, readonly [types: AnyType[], names: (readonly [string, number])[]]>();
 
-function readStruct(from: Reader, fields: Schema, isSnapshot: boolean): object {
+/** Reads a struct behind its form. `read` reads one field. */
+export function readStruct(from: Reader, fields: Schema, read: (type: AnyType) => unknown): object {
   let layout = layouts.get(fields);
   if (!layout) {
     const stored = Object.keys(fields).sort((one, other) => byCodePoint(fields[one]?.key ?? one, fields[other]?.key ?? other));
@@ -101,7 +100,7 @@ function readStruct(from: Reader, fields: Schema, isSnapshot: boolean): object {
   const values = layout[0].map((type) => {
     from.byte();
     from.skip(from.varint());
-    return readData(from, type, isSnapshot);
+    return read(type);
   });
   const struct = {};
   for (const [name, at] of layout[1]) define(struct, name, values[at]);
@@ -131,52 +130,4 @@ export function assignable(type: AnyType | undefined, data: unknown): unknown {
     return [name, rows[0]];
   };
   return Object.fromEntries(Object.entries(data).map(entry));
-}
-
-/**
- * Whether a snapshot is plain data, and all that its field needs to go on from it. Trees, rich texts and large maps keep more, and an
- * object does not tell the number 2 from the text "2".
- */
-export function isFlat(type: AnyType): boolean {
-  return !contains(type, ({ kind, large, keys }) => large || keys === "number" || kind === "tree" || kind === "richText");
-}
-
-export const hasCheck = (type: AnyType): boolean => contains(type, ({ check }) => check);
-
-function contains(type: AnyType, fits: (type: AnyType) => unknown): boolean {
-  const { fields = {}, item, json } = type;
-  return Boolean(fits(type)) || (item && !json ? [item] : Object.values(fields)).some((inner) => contains(inner, fits));
-}
-
-/** Whether all values in some flat snapshots of a type pass their checks. */
-function passChecks(type: AnyType, snapshots: readonly unknown[]): boolean {
-  const { kind, fields, item, check } = type;
-  if (!hasCheck(type)) return true;
-  if (fields) return Object.entries(fields).every(([name, field]) => passChecks(field, snapshots.map((struct) => (struct as Record<string, unknown>)[name])));
-
-  const parts = kind === "lwwRegister" ? snapshots : snapshots.flatMap((snapshot) => Object.values(snapshot as object));
-  return item ? passChecks(item, parts) : parts.every((value) => value === undefined || check?.(value as Value));
-}
-
-/** Reads the snapshots of all entries at once. Returns nothing if they need their objects, as a failed check does for its notice. */
-export function readSnapshots(container: Base<unknown>, ids: Key[] | undefined): [Key[], unknown[]] | undefined {
-  const type = container.type.item as AnyType;
-  const all = isFlat(type) ? readEntries(container, ids, type) : undefined;
-  return all && passChecks(type, all[1]) ? all : undefined;
-}
-
-/** A list or a tree has to give its `ids`, while the keys of a map come with the answer. */
-function readEntries(container: Base<unknown>, ids: Key[] | undefined, type: AnyType): [Key[], unknown[]] {
-  const from = container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle)));
-  const keys: Key[] = [];
-  const values: unknown[] = [];
-  while (!from.done) {
-    const key = ids ? undefined : readValue(from);
-    const value = readData(from, type, true);
-    // No key of a map in JavaScript is a bigint.
-    if (typeof key === "bigint") continue;
-    if (!ids) keys.push(key as Key);
-    values.push(value);
-  }
-  return [ids ?? keys, values];
 }

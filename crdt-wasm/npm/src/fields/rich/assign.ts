@@ -1,16 +1,13 @@
 // Checks plain data for a rich text, and finds what differs from a moment of it.
 import { utf8 } from "../../base/bytes.js";
 import { RichQuestion } from "../../ffi/tables.js";
-import type { Core } from "../core.js";
 import { match } from "../plain/compare.js";
 import { isPlainObject, type Spot } from "../spot.js";
 import { type Attrs, type Block, CELLS_MAX, COLUMNS_MAX, commonEnds, EMBED, equal, expandsByDefault, type Inline, NESTING_MAX, NONE, only, TABLE_LIMITS, type TableRow, without } from "./blocks.js";
+import { moments } from "./cache.js";
 import { alignByWords, behindFirstLine, type Draft, emptied, type GridDraft, isUnwritten, type Token, tokensOf } from "./draft.js";
 import type { RichTextField } from "./field.js";
 import { BLANK, type Flow, plainBlocks, plainCell, type Table } from "./lines.js";
-
-/** The moment that each snapshot shows. */
-export const moments = new WeakMap<object, readonly [Core, Flow]>();
 
 /** So many UTF-16 code units fit one insertion, whatever the characters are. */
 const TEXT_MAX = 40 << 20;

@@ -1,11 +1,15 @@
 // Keeps the latest moment of a rich text, and reads only the ranges again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
-import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, sharedEnds, withPart } from "./blocks.js";
+import type { Core } from "../core.js";
+import { type Block, CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, sharedEnds, withPart } from "./blocks.js";
 import { type Key, Keys } from "./keys.js";
-import { BLANK, extended, type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
+import { BLANK, extended, type Flow, flowId, type Line, lineOf, plainBlocks, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import type { Ids } from "./spans.js";
 import { END, type Stored } from "./stored.js";
 import { RichQuestion } from "../../ffi/tables.js";
+
+/** The moment that each snapshot shows. */
+export const moments = new WeakMap<object, readonly [Core, Flow]>();
 
 /** Arrays beside the lines spare a walk over all of them. */
 export interface IndexedFlow extends Flow {
@@ -56,8 +60,8 @@ function withTables(line: Line, tableOf: (run: Run) => Table | undefined): Line 
 }
 
 export class Cache {
-  readonly #stored: Stored;
-  readonly #keys: Keys;
+  #stored: Stored;
+  #keys: Keys | undefined;
   readonly #flows = new Map<string, IndexedFlow>();
   #tables = new Map<string, Shown>();
   #strays = new Map<string, Line>();
@@ -69,7 +73,27 @@ export class Cache {
 
   constructor(stored: Stored) {
     this.#stored = stored;
-    this.#keys = new Keys(stored);
+  }
+
+  /** Names the entries that it has read last. */
+  get revision(): string {
+    return this.#revision.toHex();
+  }
+
+  /** Asks another source of the same text from now on. */
+  moveTo(stored: Stored): this {
+    this.#stored = stored;
+    this.#keys = undefined;
+    return this;
+  }
+
+  /** The blocks as they are now: the last ones again, if nothing differs. */
+  snapshot(last: readonly Block[] | undefined): readonly Block[] {
+    const now = this.now();
+    if (last && moments.get(last)?.[1].lines === now.lines) return last;
+    const blocks = plainBlocks(now.blocks);
+    moments.set(blocks, [this.#stored.field.core, now]);
+    return blocks;
   }
 
   /** The main text as it is now. Tables whose embed is gone follow it. */
@@ -91,7 +115,7 @@ export class Cache {
 
     const ranges = changes.get("");
     const mayBeKey = isKnown && changes.size === 1 && ranges?.length === 1 && this.#strays.size === 0;
-    const typed = mayBeKey && this.#keys.follow(this.flow(""), ranges[0]![0], ranges[0]![1]);
+    const typed = mayBeKey && (this.#keys ??= new Keys(this.#stored)).follow(this.flow(""), ranges[0]![0], ranges[0]![1]);
     if (typed) {
       this.#flows.set("", typed);
       this.#revision = revision;

@@ -7,11 +7,12 @@ import { readLeaf, sizeAhead } from "../column.js";
 import type { AssignOptions } from "../schema.js";
 import type { Splice } from "../splice.js";
 import { Spot } from "../spot.js";
-import { checkedAttrs, checkedMarks, checkedText, moments } from "./assign.js";
+import { checkedAttrs, checkedMarks, checkedText } from "./assign.js";
 import { type Attrs, type Block, EMBED, expandsByDefault, type RichData } from "./blocks.js";
 import { Cache } from "./cache.js";
 import type { Dialect, Draft } from "./draft.js";
-import { type Flow, flowId, plainBlocks, splicesOfLines } from "./lines.js";
+import { type Flow, flowId, splicesOfLines } from "./lines.js";
+import { cachesOfSnapshots } from "./prefetched.js";
 import { END, Stored } from "./stored.js";
 import { Writing } from "./write.js";
 import { RichAction, RichQuestion } from "../../ffi/tables.js";
@@ -190,11 +191,13 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** @internal */
   override make(last: readonly Block[] | undefined): readonly Block[] {
-    const now = this.cache.now();
-    if (last && moments.get(last)?.[1].lines === now.lines) return last;
-    const blocks = plainBlocks(now.blocks);
-    moments.set(blocks, [this.core, now]);
-    return blocks;
+    return this.cache.snapshot(last);
+  }
+
+  /** @internal */
+  override assume(snapshot: readonly Block[]): void {
+    super.assume(snapshot);
+    this.#cache = cachesOfSnapshots.get(snapshot)?.moveTo(this.#stored);
   }
 
   get #spot(): Spot {
