@@ -4,13 +4,15 @@
 //!
 //! During a commit (`Doc::trial`), the planner may also write the fields that only commits change.
 
+use std::sync::Arc;
+
 use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::codec::Kind;
 use crdt_sync::crdt_core::dot_store::DotStore as _;
-use crdt_sync::crdt_core::internal::{self, Patch, Planner, Stored, View};
+use crdt_sync::crdt_core::internal::{self, Patch, Planner, ReadContent, Stored, View};
 use crdt_sync::crdt_core::plain::{PlainError, PlainErrorKind, Shape, Snapshot, Type};
 use crdt_sync::crdt_core::types::tree::Parent;
-use crdt_sync::crdt_core::{Document, RichText, Value, plain};
+use crdt_sync::crdt_core::{RichText, Value, plain};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::assign::{Plan, is_one_run};
@@ -66,14 +68,17 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     })
 }
 
-/// Encodes the data at a path, if something shows there. A rich text only says whether it holds anything. JSON is left
-/// out where the path leads into it, as JavaScript compares that with its mirror.
-pub(crate) fn content_at(shape: &Shape, document: &Document, path: &[Step]) -> Option<Vec<u8>> {
-    let root = View::new(shape, Stored::Record(document));
-    let place = path.iter().try_fold(root, |at, step| if at.shape.is_json() { None } else { at.below(step) })?;
-    let mut out = Out::default();
-    out.data(&place.read_with(true, &|text| Value::from(!text.is_bottom()).into()));
-    Some(out.into_bytes())
+/// Returns a function that encodes the data at a path, if something shows there. A rich text only says whether it holds
+/// anything. A path into JSON has no data, as JavaScript compares that with its mirror.
+pub(crate) fn content_reader(shape: &Shape) -> Arc<ReadContent> {
+    let shape = shape.clone();
+    Arc::new(move |document, path| {
+        let root = View::new(&shape, Stored::Record(document.downcast_ref()?));
+        let place = path.iter().try_fold(root, |at, step| if at.shape.is_json() { None } else { at.below(step) })?;
+        let mut out = Out::default();
+        out.data(&place.read_with(true, &|text| Value::from(!text.is_bottom()).into()));
+        Some(out.into_bytes())
+    })
 }
 
 /// Returns the place at a path, which may be empty, or `None` if the schema has no such place.

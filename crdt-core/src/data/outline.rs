@@ -3,11 +3,10 @@
 use core::any::Any;
 use core::fmt;
 
-use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::change::{Path, Step};
+use super::change::Step;
 use crate::clock::dot::{COUNTER_MAX, Dot};
 use crate::clock::dot_set::DotSet;
 use crate::collections::hash;
@@ -50,11 +49,10 @@ impl Outline {
         }
     }
 
-    /// If a path lies in a told field, returns the function that reads what is left out there.
+    /// Returns the function that reads what it leaves out, if listeners may want that.
     #[must_use]
-    pub fn teller_of(&self, path: &[Step]) -> Option<&ReadContent> {
-        let Self::AllBut(Watched { told: Some(told), .. }) = self else { return None };
-        told.fields.iter().any(|field| path.starts_with(field)).then_some(&*told.read)
+    pub fn reader(&self) -> Option<&ReadContent> {
+        if let Self::AllBut(Watched { reader: Some(reader), .. }) = self { Some(&*reader.0) } else { None }
     }
 
     /// Returns whether it makes an exception for any key.
@@ -69,22 +67,18 @@ impl Outline {
 pub struct Watched {
     /// Items, nodes and keys. A key counts in every map, which only makes reports longer.
     names: Option<Arc<DotSet>>,
-    told: Option<Arc<ToldFields>>,
+    reader: Option<ContentReader>,
 }
 
 /// Encodes what shows at a path of a store. Returns `None` if nothing does.
 pub type ReadContent = dyn Fn(&dyn Any, &[Step]) -> Option<Vec<u8>> + Send + Sync;
 
-/// The fields of which a listener may want each change. What is left out there comes as one further change, with
-/// [`Observed::Content`](super::change::Observed::Content), from which the listener can make the others.
-struct ToldFields {
-    fields: Vec<Path>,
-    read: Box<ReadContent>,
-}
+#[derive(Clone)]
+struct ContentReader(Arc<ReadContent>);
 
-impl fmt::Debug for ToldFields {
+impl fmt::Debug for ContentReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("ToldFields")
+        f.write_str("ContentReader")
     }
 }
 
@@ -97,9 +91,10 @@ impl Watched {
         }
     }
 
-    /// Replaces the told fields. None of them may lie in a container.
-    pub fn set_told(&mut self, fields: Vec<Path>, read: Box<ReadContent>) {
-        self.told = (!fields.is_empty()).then(|| Arc::new(ToldFields { fields, read }));
+    /// With a reader, what is left out comes as one further change, from which a listener can make all others; see
+    /// [`Observed::Content`](super::change::Observed::Content).
+    pub fn set_reader(&mut self, reader: Option<Arc<ReadContent>>) {
+        self.reader = reader.map(ContentReader);
     }
 }
 

@@ -411,6 +411,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "insert in a cell": rich::in_some_table(&mut f, n, |f, it| f.flow(it.cell(0, 0).unwrap()).insert(0, "y")),
             Edit "insert_tracks": rich::in_some_table(&mut f, n, |f, it| f.insert_tracks(it.id(), Axis::Rows, 1, 1)),
             ReadAll "filled_tables": f.filled_tables(),
+            ReadAll "flows_in_tables": f.flows_in_tables().count(),
         }
         Text, text, ["text"] {
             fill: f.insert(any(n, f.len()), "a🙂c"),

@@ -1,4 +1,4 @@
-// Listeners hear the same, whether the wasm reports each place, or has the content of items in one piece and only for their fields.
+// Listeners hear the same, whether the wasm reports each place, or has the content of items in one piece.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
@@ -88,6 +88,29 @@ test("in random histories, onChange hears of each place in its field", ({ mock }
   }
   assert.ok(batches > 5 * histories, `${batches} batches`);
 });
+
+for (const kind of ["list", "tree", "wholeMap"]) {
+  test(`a single value in an item of a ${kind} is told once, if a step edits and removes it`, () => {
+    for (const [type, edit, told] of [
+      [t.counter(), (item) => item.increment(1), ({ by }) => by],
+      [t.ewFlag(), (item) => item.set(true), ({ value }) => (value ? 1 : -1)],
+      [t.text(), (item) => item.insert(0, "a"), ({ splices }) => splices.reduce((sum, step) => sum + (step.insert?.length ?? 0) - (step.delete ?? 0), 0)],
+    ]) {
+      const doc = createDoc({ schema: { field: t[kind](type) } });
+      const { field } = doc.root;
+      let total = 0;
+      doc.onChange(({ changes }) => changes.forEach((change) => (total += change.path.length > 1 ? told(change) : 0)));
+      const item = { list: () => field.push(), tree: () => field.create("root"), wholeMap: () => field.set("k") }[kind]();
+      edit(item);
+
+      const history = doc.undo({ captureMs: 0 });
+      doc.edit(() => (edit(item), field.clear()));
+      const totals = [total];
+      for (const direction of ["undo", "redo", "undo"]) totals.push((history[direction](), total));
+      assert.deepEqual(totals, [0, 1, 0, 1], type.kind);
+    }
+  });
+}
 
 test("a new value under a key is told as what differs from the old one", () => {
   const doc = createDoc({ schema: { points: t.map(t.struct({ x: t.lwwRegister(), y: t.lwwRegister() })) } });

@@ -87,9 +87,10 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
         doc.inside.core.listen();
       });
 
-      // A listener that does not read the changes gets the data of each row in one piece.
+      // A listener that does not read the changes, or only those of another field, gets the data of each row in one piece.
       const unread = costsOf(size, (_, doc) => doc.onChange(() => {}));
-      for (const [step, { instructions, blocks }] of Object.entries(unread)) {
+      const beside = costsOf(size, (_, doc) => doc.onChange(doc.root.title, () => assert.fail("it has not changed")));
+      for (const [step, { instructions, blocks }] of [unread, beside].flatMap(Object.entries)) {
         const share = instructions / byCell[step].instructions;
         const blocksPerRow = Math.round(blocks / size.rows);
         const line = `${step}: ${share.toFixed(2)} of the instructions, and ${blocksPerRow} blocks a row with onChange`;
@@ -107,14 +108,11 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
 
       // A subscriber of one cell needs the cells of its own row only.
       const inside = costsOf(size, (table) => first(table).cells.get("c0").subscribe(() => {}));
-      const beside = costsOf(size, (_, doc) => doc.onChange(doc.root.title, () => assert.fail("it has not changed")));
-      for (const [who, costs] of Object.entries({ "a subscriber of a cell": inside, "onChange of another field": beside })) {
-        for (const [step, { instructions }] of Object.entries(costs)) {
-          const multiple = instructions / byRow[step].instructions;
-          const line = `${step}: ${multiple.toFixed(2)} times the instructions with ${who}`;
-          context.diagnostic(line);
-          assert.ok(multiple <= INSIDER_MAX, line);
-        }
+      for (const [step, { instructions }] of Object.entries(inside)) {
+        const multiple = instructions / byRow[step].instructions;
+        const line = `${step}: ${multiple.toFixed(2)} times the instructions with a subscriber of a cell`;
+        context.diagnostic(line);
+        assert.ok(multiple <= INSIDER_MAX, line);
       }
     });
   }

@@ -1,16 +1,12 @@
 //! The exported functions that begin and end a [batch](crate::batch) of edits, and report its changes.
 
-use std::sync::Arc;
-
 use crdt_sync::crdt_core::changes::Step;
-use crdt_sync::crdt_core::plain::Shape;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::access::{at, with, with_draft, with_overwrites};
 use super::answer::{bytes, done, number};
 use super::count;
 use crate::convert;
-use crate::plain::content_at;
 use crate::replica::Doc;
 use crate::tables::Report;
 use crate::window::Window;
@@ -96,24 +92,7 @@ pub fn watch_inside(doc: u32, name: &[u8], is_key: u32) -> f64 {
             key if is_key != 0 => Some(Step::Key(convert::value(key)?)),
             id => Some(Step::Item { id: convert::dot(id)?, index: None }),
         };
-        Ok(doc.watch(&mut |watched| watched.set_name(step.as_ref())))
-    }))
-}
-
-/// Sets the fields in which `Fields` tells the content of what comes and goes. Each handle has four bytes.
-#[wasm_bindgen]
-pub fn tell_fields(doc: u32, handles: &[u8]) -> f64 {
-    done(with_overwrites(doc, |doc| {
-        let mut fields = Vec::new();
-        for handle in handles.as_chunks().0 {
-            fields.push(doc.handles.path(u32::from_le_bytes(*handle))?);
-        }
-        let shape = Arc::new(Shape::clone(&doc.shape));
-        Ok(doc.watch(&mut |watched| {
-            let shape = shape.clone();
-            watched
-                .set_told(fields.clone(), Box::new(move |store, path| content_at(&shape, store.downcast_ref()?, path)));
-        }))
+        Ok(doc.watch_inside(step.as_ref()))
     }))
 }
 

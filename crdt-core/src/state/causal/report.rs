@@ -16,7 +16,7 @@
 //!
 //! Removing a whole item of a list, a value of a whole map or a node of a tree hides its content, and bringing it back
 //! shows that again. Those entries are the *dependents* of the step. An [`Outline`] reports an item as one change,
-//! without its content. The entries of a removed item are then not even read. In a *told* field, that content follows as
+//! without its content. The entries of a removed item are then not even read. For a listener, that content may follow as
 //! one further change; see `told.rs`.
 //!
 //! The entry that gives a node of a tree its parent is overruled if it would close a cycle. The *sharers* of a
@@ -188,7 +188,7 @@ pub(crate) struct Reporter<S: DotStore> {
     has_outlined: bool,
     /// Whether a created key is among those things. Until then, no path is searched for one.
     has_outlined_keys: bool,
-    /// In told fields, the hashes of the paths of all items, nodes and keys that have a touched place inside.
+    /// If contents are told, the hashes of the paths of all items, nodes and keys that have a touched place inside.
     entered: BTreeSet<usize>,
 
     // The other fields describe the open step.
@@ -253,7 +253,7 @@ impl<S: DotStore> Reporter<S> {
 
     /// Adds a place that was not touched before, and returns its position.
     fn add_place(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {
-        self.note_entered(&path);
+        self.note_entered(&path, &kinds);
         self.places.push(TouchedPlace {
             path,
             kinds,

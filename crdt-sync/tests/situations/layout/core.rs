@@ -34,6 +34,9 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("state::edit", "types"),
     ("state::edit::stored_keys", "types"),
     ("state::edit::unfit", "types"),
+    // The content of an item that moves whole is a `Node`.
+    ("state::contents", "types"),
+    ("state::edit::scope", "types"),
     // A patch carries the blocks of a rich text.
     ("state::patch", "types"),
     // The cursor of JSON takes plain data, and has it planned.

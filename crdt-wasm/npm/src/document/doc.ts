@@ -1,5 +1,6 @@
 import { type Bytes, isBytes, utf8 } from "../base/bytes.js";
 import type { Batch } from "../fields/change.js";
+import { changesAt } from "../fields/parts.js";
 import { broadcast, canBroadcast, isBroadcast } from "./broadcast.js";
 import type { Conflict } from "./conflicts.js";
 import type { Hub, Port } from "./port.js";
@@ -329,12 +330,11 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     if (typeof first === "function") return this.inside.core.onChange(first);
     if (!Array.isArray(first?.path) || typeof listener !== "function") throw new CrdtError("BAD_VALUE", "expected a listener, or a field and a listener");
 
-    return this.inside.core.onChange(({ changes: all, origin, local }) => {
+    return this.inside.core.onChange((batch) => {
       // The path is read each time, as an item gets another id if its edits are reissued.
-      const { path } = first;
-      const changes = all.filter((change) => path.every((step, depth) => step === change.path[depth]));
-      if (changes.length > 0) listener({ changes, origin, local });
-    }, first.path);
+      const changes = changesAt(batch, first.path);
+      if (changes.length > 0) listener({ changes, origin: batch.origin, local: batch.local });
+    });
   }
 
   /**

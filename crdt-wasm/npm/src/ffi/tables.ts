@@ -145,8 +145,8 @@ export const enum Report {
   Nothing = 2,
   /** Changes, but an item, node or key that comes or goes is only one, unless it is watched. */
   Outlines = 3,
-  /** `Changes`, but removals, undos and merges have `Outlines`. In the told fields, these come with their `Content`. */
-  Fields = 4,
+  /** `Changes`, but removals, undos and merges have `Outlines`, each with its `Content`. */
+  Contents = 4,
 }
 
 /** What a reader sees at a place, before or after a change. */

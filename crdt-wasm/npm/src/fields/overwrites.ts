@@ -62,7 +62,6 @@ export class Overwrites {
   prepare(telling: Telling | undefined): boolean {
     if (!telling) return true;
     for (const field of this.#mirrors.keys()) {
-      if (!telling.covers(field.handle)) continue;
       const mirror = telling.mirrorAt(field.path);
       if (!mirror) return false;
       this.#mirrors.set(field, mirror);

@@ -5,6 +5,7 @@
 // registers, and fills. A fill is a group of new items or keys that were written at once, and its rows are their
 // encoded data. A field "follows" a change by updating or dropping what it has cached.
 import type { Reader } from "../base/bytes.js";
+import type { Path } from "../base/field.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import type { Base } from "./base.js";
 import type { Batch, Change } from "./change.js";
@@ -14,9 +15,17 @@ import { Entries } from "./entries.js";
 import { JsonRoot } from "./json/field.js";
 import type { RawStep } from "./plain/read.js";
 import { Fill } from "./rows/fill.js";
+import { isAbove } from "./undo.js";
 
 /** Makes some changes. It does not look at the document, so it says the same whenever it is called. */
-export type LazyChanges = () => readonly Change[];
+export interface LazyChanges {
+  (): readonly Change[];
+  /** If it has one, all of them lie at or below this path. */
+  readonly path?: Path;
+}
+
+/** What the batches with lazy changes are made of. */
+const sources = new WeakMap<Batch, readonly (Change | LazyChanges)[]>();
 
 /** A report has what a reader sees at each place, then the places in JSON, and then the indexes of items. */
 export const enum Section {
@@ -171,13 +180,24 @@ export function batchOf(told: readonly (Change | LazyChanges)[], origin: unknown
     return Object.freeze({ changes: told as Change[], origin, local });
 
   let changes: readonly Change[] | undefined;
-  return Object.freeze({
+  const batch = Object.freeze({
     get changes() {
       return (changes ??= flattenChanges(told));
     },
     origin,
     local,
   });
+  sources.set(batch, told);
+  return batch;
+}
+
+/** Returns the changes of a batch at and below a path. It does not make those that are known to lie elsewhere. */
+export function changesAt(batch: Batch, path: Path): Change[] {
+  const mayHaveSome = ({ path: own = [] }: Change | LazyChanges) => isAbove(own, path) || isAbove(path, own);
+  const told = sources.get(batch) ?? batch.changes;
+  const near = told.filter(mayHaveSome);
+  const changes = near.length === told.length ? batch.changes : flattenChanges(near);
+  return changes.filter((change) => isAbove(path, change.path));
 }
 
 /** Returns all changes in order, calling the functions that stand for lazy ones. */

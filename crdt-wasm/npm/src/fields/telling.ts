@@ -67,49 +67,16 @@ interface Place {
   readonly inJson?: readonly RawStep[];
 }
 
-/** Makes the change events of one document, as long as somebody listens. It tells only of the fields that it covers. */
+/** Makes the change events of one document, as long as somebody listens. */
 export class Telling {
   readonly #core: Core;
   readonly #known = new Known();
   /** The mirrors that were written, and the changes of new JSON, in the order in which they will be told. */
   readonly #written = new Map<JsonMirror | LazyChanges, JsonRoot | undefined>();
 
-  /** The fields that it covers, in the order in which they were added. None lies in a container. */
-  readonly fields = new Set<Base<unknown>>();
-
-  constructor(core: Core, fields: Iterable<Base<unknown>> = [core.root]) {
+  constructor(core: Core) {
     this.#core = core;
-    for (const field of fields) this.cover(field);
-  }
-
-  /** Tells of a field from now on. Returns whether that is new. */
-  cover(field: Base<unknown>): boolean {
-    if (this.covers(field.handle as number)) return false;
-    this.#scanFields(field);
-    this.fields.add(field);
-    return true;
-  }
-
-  /** Whether it tells of the place with this handle. */
-  covers(handle: number): boolean {
-    let at = this.#core.nodes.get(handle);
-    while (at && !this.fields.has(at)) at = at.up;
-    return at !== undefined;
-  }
-
-  /** Reads the fields again that were added after the first `count`, as edits that they have seen were rolled back. */
-  rescanFrom(count: number): void {
-    const added = [...this.fields].slice(count);
-    if (added.length === 0) return;
-    for (const field of added) this.fields.delete(field);
-
-    const forget = (at: Base<unknown>): void => {
-      if (this.fields.has(at)) return;
-      if (!at.type.fields) return this.#known.forget(at.path);
-      for (const name of Object.keys(at.type.fields)) forget(at.child(name));
-    };
-    added.forEach(forget);
-    for (const field of added) this.cover(field);
+    this.#scanFields(core.root);
   }
 
   /** Whether changes of JSON wait until all that is in the document was reported. */
@@ -143,7 +110,7 @@ export class Telling {
    * Records the present keys of all maps and the content of all JSON at or below a field, as the base for comparisons.
    */
   #scanFields(at: Base<unknown>): void {
-    if (!hasMap(at.type) || this.fields.has(at)) return;
+    if (!hasMap(at.type)) return;
     if (at instanceof JsonRoot) this.#refreshMirror(at, new JsonMirror());
     if (at instanceof StructField)
       for (const name of Object.keys(at.type.fields ?? {})) this.#scanFields(at.part(name));
@@ -259,11 +226,13 @@ export class Telling {
     }
 
     const contents = once(read);
-    collector.changes.push(() => contents().changes);
+    const below = (make: () => readonly Change[]): LazyChanges => Object.assign(make, { path });
+    collector.changes.push(below(() => contents().changes));
     if (!hasMap(type)) return;
     const changesOfJson = hasCome ? changesOfNew : changesOfRemoved;
-    this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfJson(field, value)), undefined);
-    collector.maps.push(() => changesOfNewMaps(contents().keys, false, hasCome));
+    const inJson = below(() => contents().json.flatMap(([field, value]) => changesOfJson(field, value)));
+    this.#written.set(inJson, undefined);
+    collector.maps.push(below(() => changesOfNewMaps(contents().keys, false, hasCome)));
 
     // It keeps only the bytes, and not the changes that a listener has had made of them.
     if (hasCome) this.#known.addItem(path, () => contentsOfItem(content, type, path, true));
@@ -335,7 +304,6 @@ export class Telling {
     isPresence: boolean,
     collector: ChangeCollector,
   ): Place | undefined {
-    if (!this.covers(handle)) return undefined;
     let at = this.#core.nodes.get(handle);
     for (let depth = 0; depth < steps.length; depth++) {
       const { tag, value } = steps[depth] as RawStep;

@@ -57,8 +57,8 @@ export async function openVersions<S extends Schema>(
   const limits = new Writer(24);
   for (const limit of [count, days * DAY_MS, bytes]) limits.float(limit);
   const versions = new Versions(doc, new InStore(doc, store, limits.done()));
-  // Versions that cannot be read must not keep the application from starting. Each call that needs them throws again.
-  const loaded = await versions.list().catch(() => []);
+  // Unless some are due to go, unreadable versions do not keep the application from starting. Each call that needs them throws.
+  const loaded = await (days < Infinity ? versions.list() : versions.list().catch(() => []));
   const expired = loaded.find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
   if (expired) await versions.delete(expired.id);
   return versions;

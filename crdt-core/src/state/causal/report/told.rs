@@ -1,15 +1,17 @@
 //! Decides whether a report leaves out the content of an item, a node or a key.
 //!
-//! In a *told* field, a listener may want each change. There the content is read in one piece instead, before it goes or
-//! after it has come. That stands for all changes inside only if no place there has a change of its own.
+//! If the outline has a reader, a listener may want each change. The content is then *told*: it is read in one piece, before
+//! it goes or after it has come. That stands for all changes inside only if no place there has a change of its own.
 
 use alloc::vec::Vec;
 
 use super::{Reporter, TouchedPlace};
 use crate::Causal;
+use crate::codec::Kind;
 use crate::collections::hash;
 use crate::data::change::{Change, Observed, Step};
 use crate::data::outline::Outline;
+use crate::state::marks::KeyMark;
 use crate::state::store::DotStore;
 
 /// What a report says of the content of an item, a node or a key.
@@ -24,11 +26,15 @@ pub(super) enum Told {
 
 impl<S: DotStore> Reporter<S> {
     /// Notes that the items, nodes and keys around a new place can no longer be told in one piece.
-    pub(super) fn note_entered(&mut self, path: &[Step]) {
-        if self.wanted.outline.teller_of(path).is_some() {
-            for end in (1..path.len()).filter(|end| !matches!(path[end - 1], Step::Field(_))) {
-                self.entered.insert(hash::of(self.seed, &path[..end]) as usize);
-            }
+    pub(super) fn note_entered(&mut self, path: &[Step], kinds: &[Kind]) {
+        if self.wanted.outline.reader().is_none() {
+            return;
+        }
+
+        // Content that is a single value has the path of its item.
+        let last = path.len().saturating_sub(is_presence(kinds).into());
+        for end in (1..=last).filter(|end| !matches!(path[end - 1], Step::Field(_))) {
+            self.entered.insert(hash::of(self.seed, &path[..end]) as usize);
         }
     }
 
@@ -40,7 +46,7 @@ impl<S: DotStore> Reporter<S> {
     pub(super) fn outlines_coming(&mut self, state: &Causal<S>, place: usize) -> bool {
         let TouchedPlace { path, told, .. } = &self.places[place];
         let outline = &self.wanted.outline;
-        let Some(read) = outline.teller_of(path) else { return outline.covers(path) };
+        let Some(read) = outline.reader() else { return outline.covers(path) };
         if let Told::Comes = told {
             return true;
         }
@@ -61,7 +67,7 @@ impl<S: DotStore> Reporter<S> {
     pub(super) fn outlines_going(&mut self, state: &Causal<S>, place: usize) -> bool {
         let TouchedPlace { path, told, .. } = &self.places[place];
         let outline = &self.wanted.outline;
-        let Some(read) = outline.teller_of(path) else { return outline.covers(path) };
+        let Some(read) = outline.reader() else { return outline.covers(path) };
         if let Told::Went(_) = told {
             return true;
         }
@@ -74,6 +80,16 @@ impl<S: DotStore> Reporter<S> {
     }
 }
 
+/// Returns whether a place in stores of these kinds is an item, a node or a key itself.
+fn is_presence(kinds: &[Kind]) -> bool {
+    match kinds {
+        // The value of a whole map counts as a flag in that map. A real flag lies in the map that is the data of an item.
+        [.., Kind::List | Kind::Tree | Kind::EwFlag, Kind::OrMap, Kind::EwFlag] => false,
+        [.., Kind::List | Kind::Tree] | [.., Kind::OrMap, Kind::EwFlag] => true,
+        _ => KeyMark::of_kinds(kinds).is_some(),
+    }
+}
+
 impl Told {
     /// Returns the change that has the content of the place at `path`. `now` is what a reader sees of that place.
     pub(super) fn into_change<S: DotStore>(
@@ -83,7 +99,7 @@ impl Told {
         path: &[Step],
         now: &Observed,
     ) -> Option<Change> {
-        let read = || outline.teller_of(path)?(&state.held.store, path);
+        let read = || outline.reader()?(&state.held.store, path);
         let (before, after) = match self {
             Self::Nothing => return None,
             Self::Comes if *now == Observed::Absent => return None,
