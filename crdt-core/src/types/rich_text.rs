@@ -128,12 +128,6 @@ impl RichText {
         self.slot(id).map(|slot| self.at(slot))
     }
 
-    /// Returns the ids of the rows, columns and cells in which something is stored. Those of one table are neighbours.
-    #[doc(hidden)]
-    pub fn flows_in_tables(&self) -> impl Iterator<Item = &FlowId> {
-        self.slots.keys()
-    }
-
     fn slot(&self, id: &FlowId) -> Option<u32> {
         if id.as_str().is_empty() { Some(0) } else { self.slots.get(id).copied() }
     }

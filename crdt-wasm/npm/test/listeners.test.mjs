@@ -112,6 +112,19 @@ for (const kind of ["list", "tree", "wholeMap"]) {
   });
 }
 
+test("an undo that replaces the value of a key tells first that the old one has gone", () => {
+  const doc = createDoc({ schema: { map: t.wholeMap(t.lwwRegister()) } });
+  const { map } = doc.root;
+  map.set("k", 1);
+  const history = doc.undo();
+  doc.edit(() => (map.clear(), map.set("k", 2)));
+
+  let value = 2;
+  doc.onChange(({ changes }) => changes.forEach((change) => change.kind === "register" && (value = change.after)));
+  history.undo();
+  assert.equal(value, 1);
+});
+
 test("a new value under a key is told as what differs from the old one", () => {
   const doc = createDoc({ schema: { points: t.map(t.struct({ x: t.lwwRegister(), y: t.lwwRegister() })) } });
   doc.root.points.set("k", { x: 1, y: 1 });

@@ -710,7 +710,12 @@ impl<S: DotStore> Reporter<S> {
                 report.unseen.push(path.clone());
             }
 
-            let content = mem::take(told).into_change(state, &self.wanted.outline, &path, &after);
+            // A single value that was written after the old one went has the same path, and may be sorted before it.
+            let mut content = mem::take(told).into_change(state, &self.wanted.outline, &path, &after);
+            if let Some(content) = content.take_if(|_| report.changes.last().is_some_and(|last| last.path == path)) {
+                let later = report.changes.iter().rev().take_while(|change| change.path == path).count();
+                report.changes.insert(report.changes.len() - later, content);
+            }
             if !is_item || *is_arranged || came_or_went || before != after && !is_in_order {
                 // An edit has splices from several steps, which are combined into one ascending list.
                 let splices = if self.is_edit { compose::compose_all(mem::take(splices)) } else { mem::take(splices) };

@@ -175,6 +175,12 @@ impl RichText {
         tables
     }
 
+    /// Returns the ids of the rows, columns and cells in which something is stored. Those of one table are neighbours.
+    #[doc(hidden)]
+    pub fn flows_in_tables(&self) -> impl Iterator<Item = &FlowId> {
+        self.slots.keys()
+    }
+
     /// Returns the flows of all rows, columns and cells of a table. Their ids begin with that of the table, so they are
     /// neighbours.
     fn flows_of(&self, table: &str) -> Vec<&Flow> {
