@@ -2,7 +2,7 @@
 
 use core::fmt::Debug;
 
-use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::clock::dot::{Dot, DotRun};
@@ -560,11 +560,11 @@ impl<P: Place> Place for (SlotId, P) {
     }
 }
 
-impl<P: Place> Place for Box<P> {
+impl<P: Place> Place for Arc<P> {
     const AXES: u8 = P::AXES;
 
     fn along(&self, axis: u8, steps: u32) -> Self {
-        Box::new((**self).along(axis, steps))
+        Arc::new((**self).along(axis, steps))
     }
 
     fn is_move(&self) -> bool {

@@ -73,8 +73,7 @@ for (const [name, board] of Object.entries(BOARDS)) {
     assert.ok(many.save.blocks <= 2 * few.save.blocks, `save: ${many.save.blocks} blocks, and ${few.save.blocks} among few`);
     for (const { save, encode, firstSave, firstEncode } of [few, many]) {
       assert.ok(save.instructions <= 2 * encode.instructions, `save: ${save.instructions} instructions, and ${encode.instructions} to encode`);
-      // The first save also clones the document, which takes a little more than to encode it.
-      assert.ok(firstSave.instructions <= 2.3 * firstEncode.instructions, `first save: ${firstSave.instructions} instructions, and ${firstEncode.instructions} to encode`);
+      assert.ok(firstSave.instructions <= 2 * firstEncode.instructions, `first save: ${firstSave.instructions} instructions, and ${firstEncode.instructions} to encode`);
     }
   });
 }

@@ -7,6 +7,7 @@ use core::mem;
 
 use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::document::{Document, Name, Nodes};
@@ -89,7 +90,7 @@ impl<K: Name> Nodes<K> {
             // The struct under a key has its marks before it gets its fields.
             (Node::Record(here), Node::Record(record)) if record.marks.is_empty() => {
                 record.drain_fields(&mut |name, field| {
-                    here.adopt(name, field, &mut |dots, place| visit(dots, (slot, NodePlace::Record(Box::new(place)))));
+                    here.adopt(name, field, &mut |dots, place| visit(dots, (slot, NodePlace::Record(Arc::new(place)))));
                 });
             }
             (here, node) => node.visit(&mut |dots, place| visit(dots, (slot, here.graft_from(dots, node, &place)))),

@@ -3,6 +3,7 @@
 use core::fmt;
 
 use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::document::{DocumentMap, Nodes};
@@ -358,7 +359,7 @@ impl Node {
             ($($kind:ident),+) => {
                 match (self, way) {
                     $((Node::$kind(store), NodeEntry::$kind(way)) => {
-                        built.graft(&mut **store, way, depth, &mut |dots, place| visit(dots, NodePlace::$kind(Box::new(place))))
+                        built.graft(&mut **store, way, depth, &mut |dots, place| visit(dots, NodePlace::$kind(Arc::new(place))))
                     })+
                     _ => false,
                 }
@@ -371,7 +372,8 @@ impl Node {
 /// A store behind a pointer: a node that holds nodes.
 impl<S: DotStore> DotStore for Box<S> {
     type Entry = Box<S::Entry>;
-    type Place = Box<S::Place>;
+    /// A place never changes, so a copy of the state shares it.
+    type Place = Arc<S::Place>;
     type Cursor<'a> = crate::Edit<'a, Self>;
 
     const KIND: Kind = S::KIND;
@@ -412,11 +414,11 @@ impl<S: DotStore> DotStore for Box<S> {
     }
 
     fn graft(&mut self, dot: Dot, entry: Self::Entry) -> Self::Place {
-        Box::new((**self).graft(dot, *entry))
+        Arc::new((**self).graft(dot, *entry))
     }
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
-        Box::new((**self).graft_from(dots, from, place))
+        Arc::new((**self).graft_from(dots, from, place))
     }
 
     fn add_row(
@@ -425,7 +427,7 @@ impl<S: DotStore> DotStore for Box<S> {
         first: Option<&Self::Entry>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> Option<()> {
-        (**self).add_row(row, first.map(|first| &**first), &mut |dots, place| visit(dots, Box::new(place)))
+        (**self).add_row(row, first.map(|first| &**first), &mut |dots, place| visit(dots, Arc::new(place)))
     }
 
     fn graft_store(
@@ -435,7 +437,7 @@ impl<S: DotStore> DotStore for Box<S> {
         built: &mut crate::state::edit::fill::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
-        built.graft(&mut **self, way, depth, &mut |dots, place| visit(dots, Box::new(place)))
+        built.graft(&mut **self, way, depth, &mut |dots, place| visit(dots, Arc::new(place)))
     }
 
     fn content(&self, place: Option<&Self::Place>) -> Option<&Node> {
@@ -449,7 +451,7 @@ impl<S: DotStore> DotStore for Box<S> {
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) {
         let place = place.map(|place| &**place);
-        (**self).move_content(place, content, &mut |dots, place| visit(dots, Box::new(place)));
+        (**self).move_content(place, content, &mut |dots, place| visit(dots, Arc::new(place)));
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -494,7 +496,7 @@ impl<S: DotStore> DotStore for Box<S> {
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
-        (**self).visit(&mut |dots, place| visit(dots, Box::new(place)));
+        (**self).visit(&mut |dots, place| visit(dots, Arc::new(place)));
     }
 
     fn locate(&self, dots: DotRun, place: &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {

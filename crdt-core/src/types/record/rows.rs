@@ -3,8 +3,8 @@
 //! Each function calls `visit` with the dots and the place of each entry that it adds, and returns `None` if the rows
 //! do not fit.
 
-use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::sync::Arc;
 
 use super::document::{Name, Nodes};
 use super::{Document, Node, NodeEntry, NodePlace};
@@ -65,7 +65,7 @@ impl<K: Name> Nodes<K> {
     fn add_whole_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         self.add_under(key, Kind::List, |slot, node| {
             let Node::List(values) = node else { return None };
-            values.add_value_row(row, &mut |dots, place| visit(dots, (slot, NodePlace::List(Box::new(place)))))
+            values.add_value_row(row, &mut |dots, place| visit(dots, (slot, NodePlace::List(Arc::new(place)))))
         })
     }
 
@@ -98,7 +98,7 @@ impl<K: Name> Nodes<K> {
         let Some(id) = id else { return self.add_node(key, kind, row, visit) };
         self.add_under(key, Kind::OrMap, |slot, node| {
             let Node::OrMap(by_id) = node else { return None };
-            by_id.add_node(id, kind, row, &mut |dots, place| visit(dots, (slot, NodePlace::OrMap(Box::new(place)))))
+            by_id.add_node(id, kind, row, &mut |dots, place| visit(dots, (slot, NodePlace::OrMap(Arc::new(place)))))
         })
     }
 }
@@ -108,7 +108,7 @@ fn add_tuple(slot: SlotId, node: &mut Node, row: &mut RowReader<'_>, visit: Visi
     let (Node::List(list), Value::List(numbers)) = (node, row.element()?) else { return None };
     let len = numbers.len();
 
-    let mut visit = |dots, place| visit(dots, (slot, NodePlace::List(Box::new(place))));
+    let mut visit = |dots, place| visit(dots, (slot, NodePlace::List(Arc::new(place))));
     for (index, number) in numbers.into_iter().enumerate() {
         let name = fixed_name(len, index);
         let write = ItemEntry::inside(&name, (().into(), NodeEntry::LwwRegister((row.stamp(), number))));
