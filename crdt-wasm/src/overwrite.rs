@@ -55,6 +55,8 @@ pub(crate) struct Overwrites {
     targets: Vec<Target>,
     /// The ways of all targets, one after the other.
     ways: Vec<u8>,
+    /// How many of the targets the batch has entered.
+    entered: usize,
     /// Whether a summary would be wrong: the report has some of them, or the batch has written one of their registers before.
     needs_report: bool,
 }
@@ -339,6 +341,15 @@ impl Doc {
         }
     }
 
+    /// Tells the batch in which items the overwrites since the last call lie.
+    pub(crate) fn enter_overwrites(&mut self) {
+        let first = core::mem::replace(&mut self.overwrites.entered, self.overwrites.targets.len());
+        for Target { handle, way, .. } in &self.overwrites.targets[first..] {
+            let path = self.path_of_way(*handle, &self.overwrites.ways[way.clone()]).expect("the way was followed");
+            self.batch.enter(&path);
+        }
+    }
+
     /// Returns whether a summary can stand in for the changes of the overwrites. `noted` is the number of overwrites
     /// that JavaScript has noted as changing something.
     pub(crate) fn can_summarise_overwrites(&self, noted: usize) -> bool {
@@ -362,11 +373,6 @@ impl Overwrites {
     /// Forgets all overwrites, for a rollback to a point at which there were none but those in the report.
     pub(crate) fn discard(&mut self, needs_report: bool) {
         *self = Self { needs_report, ..Self::default() };
-    }
-
-    /// Returns whether none has been applied since the last report of them.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.made.is_empty()
     }
 
     /// Returns whether `dots` may include the dot of an applied overwrite. An edit that retires one has touched the

@@ -68,15 +68,17 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     })
 }
 
-/// Returns a function that encodes the data at a path, if something shows there. A rich text only says whether it holds
-/// anything. A path into JSON has no data, as JavaScript compares that with its mirror.
+/// Returns a function that encodes the data at a path. A rich text only says whether it holds anything. A path into JSON
+/// has no data, as JavaScript compares that with its mirror.
 pub(crate) fn content_reader(shape: &Shape) -> Arc<ReadContent> {
     let shape = shape.clone();
     Arc::new(move |document, path| {
         let root = View::new(&shape, Stored::Record(document.downcast_ref()?));
-        let place = path.iter().try_fold(root, |at, step| if at.shape.is_json() { None } else { at.below(step) })?;
         let mut out = Out::default();
-        out.data(&place.read_with(true, &|text| Value::from(!text.is_bottom()).into()));
+        let place = path.iter().try_fold(root, |at, step| if at.shape.is_json() { None } else { at.below(step) });
+        if let Some(place) = place {
+            out.data(&place.read_with(true, &|text| Value::from(!text.is_bottom()).into()));
+        }
         Some(out.into_bytes())
     })
 }
@@ -299,7 +301,12 @@ fn code_of(kind: PlainErrorKind) -> Code {
 #[wasm_bindgen]
 pub fn remove_keys(doc: u32, handle: u32, key: &[u8], is_replaced: u32) -> f64 {
     changed(with_draft(doc, |doc| {
-        doc.batch.has_inner_changes |= is_replaced != 0;
+        if is_replaced != 0 {
+            let mut path = doc.handles.path(handle)?;
+            path.push(Step::Key(doc.stored_as(handle, key)?));
+            doc.batch.enter_all_of(&path);
+        }
+
         let map = doc.view(handle)?;
         let steps = if key.is_empty() { map.steps() } else { vec![Step::Key(doc.stored_as(handle, key)?)] };
         let shown: Vec<_> =

@@ -52,7 +52,7 @@ impl Outline {
     /// Returns the function that reads what it leaves out, if listeners may want that.
     #[must_use]
     pub fn reader(&self) -> Option<&ReadContent> {
-        if let Self::AllBut(Watched { reader: Some(reader), .. }) = self { Some(&*reader.0) } else { None }
+        if let Self::AllBut(watched) = self { watched.reader().map(|read| &**read) } else { None }
     }
 
     /// Returns whether it makes an exception for any key.
@@ -70,7 +70,7 @@ pub struct Watched {
     reader: Option<ContentReader>,
 }
 
-/// Encodes what shows at a path of a store. Returns `None` if nothing does.
+/// Encodes what shows at a path of a store, which is no bytes if nothing does. With `None`, each place there is reported.
 pub type ReadContent = dyn Fn(&dyn Any, &[Step]) -> Option<Vec<u8>> + Send + Sync;
 
 #[derive(Clone)]
@@ -89,6 +89,12 @@ impl Watched {
             Some(step) => Arc::make_mut(self.names.get_or_insert_default()).extend(name_of(step)),
             None => self.names = None,
         }
+    }
+
+    /// Returns the function that [`set_reader`](Self::set_reader) has set.
+    #[must_use]
+    pub fn reader(&self) -> Option<&Arc<ReadContent>> {
+        self.reader.as_ref().map(|reader| &reader.0)
     }
 
     /// With a reader, what is left out comes as one further change, from which a listener can make all others; see

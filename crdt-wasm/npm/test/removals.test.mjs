@@ -15,7 +15,7 @@ const BLOCKS_MAX = 150;
 const UNREAD_BLOCKS_MAX = 450;
 /** The most instructions, as a share of those that a report of every cell takes. */
 const SHARE_MAX = 0.8;
-/** The most instructions with a subscriber inside one row, as a multiple of those without. That row may cost ten. */
+/** The most instructions with a subscriber or an edit inside one row, as a multiple of those without. That row may cost ten. */
 const INSIDER_MAX = 1.25;
 /** The most blocks of JavaScript for a large undo that nobody listens to, however many rows it has. */
 const UNHEARD_BLOCKS_MAX = 1_000;
@@ -111,6 +111,31 @@ for (const [name, { type, dataOf, first }] of Object.entries(CONTAINERS)) {
       for (const [step, { instructions }] of Object.entries(inside)) {
         const multiple = instructions / byRow[step].instructions;
         const line = `${step}: ${multiple.toFixed(2)} times the instructions with a subscriber of a cell`;
+        context.diagnostic(line);
+        assert.ok(multiple <= INSIDER_MAX, line);
+      }
+    });
+  }
+
+  for (const { rows, columns } of SIZES) {
+    test(`a ${name} of ${rows} rows is cleared by the row, also after other edits in the same step`, (context) => {
+      const cells = Object.fromEntries(times(columns, (column) => [`c${column}`, column]));
+      function costAfter(edit) {
+        const doc = createDoc({ schema: { table: type, other: type } });
+        const { table } = doc.root;
+        table.assign(dataOf(times(rows, () => ({ cells }))));
+        doc.onChange(() => {});
+        return costOf(() => doc.edit(() => (edit(doc.root), table.clear()))).instructions;
+      }
+
+      const alone = costAfter(() => {});
+      for (const [what, edit] of Object.entries({
+        "an overwrite": ({ table }) => first(table).cells.get("c0").set(-1),
+        "a letter": ({ table }) => first(table).note.insert(0, "a"),
+        "a new row": ({ other }) => other.assign(dataOf([{ cells }])),
+      })) {
+        const multiple = costAfter(edit) / alone;
+        const line = `${multiple.toFixed(2)} times the instructions after ${what}`;
         context.diagnostic(line);
         assert.ok(multiple <= INSIDER_MAX, line);
       }

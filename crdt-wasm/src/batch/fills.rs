@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::internal::small::hash_of;
 
+use super::entered::hashes_along;
 use super::{Altered, Batch, Mark, Removes, Turn, forget_indexes};
 use crate::fill::Fill;
 
@@ -35,6 +36,11 @@ impl Fills {
     /// Returns the number of fills, also of those that were expanded.
     pub(super) fn len(&self) -> usize {
         self.all.len()
+    }
+
+    /// Iterates over the fills that are not expanded, from this number on.
+    pub(super) fn since(&self, number: usize) -> impl Iterator<Item = &Fill> {
+        self.all[number..].iter().flatten().map(|(_, fill)| fill)
     }
 
     /// Takes back the expansion of a fill, whose changes the caller drops.
@@ -97,9 +103,7 @@ impl Fills {
             self.index(number, seed);
         }
 
-        // Try each prefix that ends at an item or a key.
-        let ends = (1..=path.len()).filter(|end| !matches!(path[end - 1], Step::Field(_)));
-        let mut makers = ends.filter_map(|end| self.makers.get(&hash_of(seed, &path[..end])).copied());
+        let mut makers = hashes_along(path, seed).filter_map(|hash| self.makers.get(&hash).copied());
         makers.find(|number| self.all[*number].is_some())
     }
 }

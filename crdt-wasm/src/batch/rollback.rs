@@ -86,5 +86,6 @@ impl Batch {
         self.written.truncate(mark.written);
         self.announced_written = self.announced_written.min(mark.written);
         self.fills.truncate(mark, self.seed);
+        self.entered.return_to(mark);
     }
 }

@@ -56,7 +56,7 @@ impl<S: DotStore> Reporter<S> {
         let is_told = !self.wanted.is_in_order
             && outline.covers(path)
             && !self.is_entered(path)
-            && read(&state.held.store, path).is_none();
+            && read(&state.held.store, path).is_some_and(|content| content.is_empty());
         if is_told {
             self.places[place].told = Told::Comes;
         }
@@ -72,11 +72,15 @@ impl<S: DotStore> Reporter<S> {
             return true;
         }
 
-        let is_told = outline.covers(path) && !self.is_entered(path);
-        if is_told && let Some(content) = read(&state.held.store, path) {
+        if !outline.covers(path) || self.is_entered(path) {
+            return false;
+        }
+
+        let Some(content) = read(&state.held.store, path) else { return false };
+        if !content.is_empty() {
             self.places[place].told = Told::Went(content);
         }
-        is_told
+        true
     }
 }
 
@@ -99,7 +103,7 @@ impl Told {
         path: &[Step],
         now: &Observed,
     ) -> Option<Change> {
-        let read = || outline.reader()?(&state.held.store, path);
+        let read = || outline.reader()?(&state.held.store, path).filter(|content| !content.is_empty());
         let (before, after) = match self {
             Self::Nothing => return None,
             Self::Comes if *now == Observed::Absent => return None,
