@@ -157,6 +157,19 @@ test("the new keys of a map come in one change, whether or not the program holds
   }
 });
 
+test("the keys of a change are sorted, in whatever order they were written", () => {
+  const doc = createDoc({ schema: { lists: t.map(t.list(t.lwwRegister())) } });
+  const heard = [];
+  doc.onChange(({ changes }) => heard.push(...changes.filter(({ kind }) => kind === "map").map(({ added, removed }) => [added, removed])));
+  const { lists } = doc.root;
+  doc.edit(() => {
+    for (const key of ["c", "b", "a"]) lists.get(key).push(1);
+    lists.get("b").clear();
+  });
+  doc.edit(() => ["c", "a"].forEach((key) => lists.delete(key)));
+  assert.deepEqual(heard, [[["a", "b", "c"], []], [[], ["a", "c"]]]);
+});
+
 test("a new key shows, also if the only item of its list came and went in the same edit", () => {
   const doc = createDoc({ documentId: "transient", schema: { lists: t.map(t.list(t.lwwRegister())) } });
   assert.deepEqual(doc.snapshot(), { lists: {} });

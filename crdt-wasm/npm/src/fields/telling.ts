@@ -33,7 +33,7 @@ import type { Fill } from "./rows/fill.js";
 import { type AnyType, hasKind, type Kind } from "./schema.js";
 import type { GrowSet } from "./set.js";
 import { StructField } from "./struct.js";
-import type { Key } from "./tree.js";
+import { byKey, type Key } from "./tree.js";
 
 type AnyMap = GrowMap<unknown, unknown, Key>;
 type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
@@ -336,8 +336,8 @@ export class Telling {
     const { path } = map;
     const known = this.#known.keysAt(path) ?? new Set();
 
-    const added: Value[] = [];
-    const removed: Value[] = [];
+    const added: Key[] = [];
+    const removed: Key[] = [];
     for (const [key, isNew] of keys) {
       const isThere = isNew || map.readKey(key) !== undefined;
       if (isThere === known.has(key)) continue;
@@ -347,7 +347,7 @@ export class Telling {
     }
 
     this.#known.setKeys(path, known);
-    if (added.length + removed.length > 0) told.push({ path, kind: "map", added, removed });
+    if (added.length + removed.length > 0) told.push(changeOfKeys(path, added, removed));
   }
 }
 
@@ -508,9 +508,14 @@ function isEmptyGroup(change: Change): boolean {
   );
 }
 
+/** The keys are sorted, so that their order does not depend on how they were written or reported. */
+function changeOfKeys(path: Path, added: Key[], removed: Key[]): Change {
+  return { path, kind: "map", added: added.sort(byKey), removed: removed.sort(byKey) };
+}
+
 /**
- * Returns one change for each map inside the rows of a fill, with the keys that hold nothing but JSON last.
- * `areOnlyJson` selects the maps that have only such keys, or else the others. Unless they `haveCome`, they have gone.
+ * Returns one change for each map inside the rows of a fill. `areOnlyJson` selects the maps whose keys hold nothing but
+ * JSON, or else the others. Unless they `haveCome`, they have gone.
  */
 function changesOfNewMaps(keys: readonly NewKey[], areOnlyJson: boolean, haveCome = true): Change[] {
   const inOrder = keys.toSorted((one, other) => Number(one.isOnlyJson) - Number(other.isOnlyJson));
@@ -518,7 +523,7 @@ function changesOfNewMaps(keys: readonly NewKey[], areOnlyJson: boolean, haveCom
   for (const [path, own] of Map.groupBy(inOrder, ({ map }) => map)) {
     if (own[0]?.isOnlyJson !== areOnlyJson) continue;
     const names = own.map(({ key }) => key);
-    changes.push({ path: [...path], kind: "map", added: haveCome ? names : [], removed: haveCome ? [] : names });
+    changes.push(haveCome ? changeOfKeys([...path], names, []) : changeOfKeys([...path], [], names));
   }
   return changes;
 }

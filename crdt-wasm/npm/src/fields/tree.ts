@@ -98,11 +98,15 @@ function floor<K extends Key>(keys: readonly K[], key: K): number {
   let [at, end] = [0, keys.length];
   while (at < end) {
     const middle = (at + end) >> 1;
-    const order = typeof key === "number" ? byEncoding(keys[middle] as number, key) : byCodePoint(keys[middle] as string, key);
-    if (order <= 0) at = middle + 1;
+    if (byKey(keys[middle] as K, key) <= 0) at = middle + 1;
     else end = middle;
   }
   return at - 1;
+}
+
+/** Orders the keys of one map as the wasm does. */
+export function byKey(one: Key, other: Key): number {
+  return typeof one === "number" ? byEncoding(one, other as number) : byCodePoint(one, other as string);
 }
 
 /** Orders numbers as the wasm does: the safe integers come before all others. */
