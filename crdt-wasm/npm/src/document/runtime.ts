@@ -141,7 +141,8 @@ export class DocRuntime implements Outputs {
     if (kept) this.status.snapshot();
     if (kept?.rolledBack) notices.tell({ kind: "rolledBack" });
     this.writes.watchPage();
-    machine.poll();
+    // An empty document in memory has nothing to say, and needs no timer.
+    if (stored) machine.poll();
   }
 
   get acks(): Acks {
