@@ -156,3 +156,7 @@ test("only one file asks for a built-in class with instanceof", () => {
   // Editors see only values that a document has decoded.
   assert.deepEqual(filesOf(".js").filter((file) => !file.startsWith("editors/") && asks(file)), ["base/foreign.js"]);
 });
+
+test("openDoc says that it needs a store", async () => {
+  await assert.rejects(openDoc({ schema: {}, documentId: "d" }), { code: "BAD_VALUE", message: /needs the option store/ });
+});

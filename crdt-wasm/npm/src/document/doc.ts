@@ -644,6 +644,8 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
   };
   goOn();
   const scope = scopeOf(documentId);
+  if (typeof store?.open !== "function")
+    throw new CrdtError("BAD_VALUE", "openDoc needs the option store, such as indexedDb(), fileStore(folder) or memoryStore()");
   await endings.get(store)?.get(documentId);
   goOn();
   checkSchema(schema);
