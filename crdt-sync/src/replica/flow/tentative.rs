@@ -27,7 +27,7 @@ pub struct Tentative<S: DotStore> {
     large: Option<Box<DotSet>>,
 }
 
-/// An edit with more dots is larger than a [`Tentative`] itself, so joining it would copy much and save little.
+/// An edit that writes or removes more dots is larger than a [`Tentative`] itself, so joining it would copy much and save little.
 const JOINED_DOTS_MAX: u64 = 64;
 
 impl<S: DotStore> Tentative<S> {
@@ -43,7 +43,8 @@ impl<S: DotStore> Tentative<S> {
         let follows =
             own.only_run().zip(next_own.only_run()).is_some_and(|((.., last), (_, first, _))| last + 1 == first);
         let is_plain = |edit: &Self| edit.large.is_none() && edit.removed.is_empty();
-        let may_join = follows && next_own.len() <= JOINED_DOTS_MAX && is_plain(self) && is_plain(&next);
+        let is_small = next_own.len().max(next.delta.retired().len()) <= JOINED_DOTS_MAX;
+        let may_join = follows && is_small && is_plain(self) && is_plain(&next);
         if !may_join || !self.rollback.extend(&self.delta, &next.rollback, &next.delta) {
             return Some(next);
         }
