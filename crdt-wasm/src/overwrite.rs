@@ -55,7 +55,7 @@ pub(crate) struct Overwrites {
     targets: Vec<Target>,
     /// The ways of all targets, one after the other.
     ways: Vec<u8>,
-    /// How many of the targets the batch has entered.
+    /// How many of those that are made the batch has entered.
     entered: usize,
     /// Whether a summary would be wrong: the report has some of them, or the batch has written one of their registers before.
     needs_report: bool,
@@ -343,9 +343,11 @@ impl Doc {
 
     /// Tells the batch in which items the overwrites since the last call lie.
     pub(crate) fn enter_overwrites(&mut self) {
-        let first = core::mem::replace(&mut self.overwrites.entered, self.overwrites.targets.len());
-        for Target { handle, way, .. } in &self.overwrites.targets[first..] {
-            let path = self.path_of_way(*handle, &self.overwrites.ways[way.clone()]).expect("the way was followed");
+        let first = core::mem::replace(&mut self.overwrites.entered, self.overwrites.made.len());
+        let Overwrites { made, targets, ways, .. } = &self.overwrites;
+        for (_, target) in made[first..].iter().zip(&targets[first..]).filter(|(made, _)| made.changes_value()) {
+            let mut path = self.path_of_way(target.handle, &ways[target.way.clone()]).expect("the way was followed");
+            path.extend_from_slice(&target.in_json);
             self.batch.enter(&path);
         }
     }

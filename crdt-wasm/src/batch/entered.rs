@@ -10,10 +10,10 @@ use crdt_sync::crdt_core::changes::Step;
 use crdt_sync::crdt_core::internal::ReadContent;
 use crdt_sync::crdt_core::internal::small::hash_of;
 
-use super::{Batch, Mark};
+use super::Batch;
 use crate::change::{self, class_of_change};
 
-/// What a batch has entered. It is brought up to date only when something is removed.
+/// What a batch has entered. It is brought up to date only when something is removed, and a rollback drops it.
 #[derive(Default)]
 pub(super) struct Entered {
     paths: Option<Arc<Paths>>,
@@ -23,7 +23,7 @@ pub(super) struct Entered {
     fills: usize,
 }
 
-/// The hashes of paths. One too many only makes a report longer.
+/// The hashes of paths. A collision only makes a report longer.
 #[derive(Clone, Default)]
 struct Paths {
     /// The items, nodes and keys with a change inside.
@@ -42,12 +42,6 @@ impl Entered {
 
     fn add_whole(&mut self, path: &[Step], seed: u64) {
         Arc::make_mut(self.paths.get_or_insert_default()).whole.insert(hash_of(seed, path));
-    }
-
-    pub(super) fn return_to(&mut self, mark: &Mark) {
-        self.places = self.places.min(mark.places);
-        self.written = self.written.min(mark.written);
-        self.fills = self.fills.min(mark.fills);
     }
 }
 

@@ -4,7 +4,7 @@
 
 use crdt_sync::crdt_core::changes::Observed;
 
-use super::{Batch, Turn, hash_of_place};
+use super::{Batch, Entered, Turn, hash_of_place};
 use crate::change::class_of_change;
 use crate::fill::Fill;
 
@@ -86,6 +86,6 @@ impl Batch {
         self.written.truncate(mark.written);
         self.announced_written = self.announced_written.min(mark.written);
         self.fills.truncate(mark, self.seed);
-        self.entered.return_to(mark);
+        self.entered = Entered::default();
     }
 }
