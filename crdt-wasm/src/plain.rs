@@ -301,7 +301,7 @@ fn code_of(kind: PlainErrorKind) -> Code {
 #[wasm_bindgen]
 pub fn remove_keys(doc: u32, handle: u32, key: &[u8], is_replaced: u32) -> f64 {
     changed(with_draft(doc, |doc| {
-        if is_replaced != 0 {
+        if is_replaced != 0 && doc.reports_contents() {
             let mut path = doc.handles.path(handle)?;
             path.push(Step::Key(doc.stored_as(handle, key)?));
             doc.batch.enter_all_of(&path);

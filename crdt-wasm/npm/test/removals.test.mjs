@@ -224,6 +224,33 @@ for (const kind of ["map", "wholeMap"]) {
   });
 }
 
+test("removals between edits that throw cost the same in a long step as in a short one", () => {
+  const [few, many] = [100, 400].map((count) => {
+    const doc = createDoc({ schema: { table: t.map(row) } });
+    const { table } = doc.root;
+    table.assign(byKey(times(2 * count, () => ({ cells: { a: 1 } }))));
+    doc.onChange(() => {});
+
+    function round(nth) {
+      table.get(`row ${nth}`).note.insert(0, "a");
+      assert.throws(() => doc.edit(() => (table.delete(`row ${count + nth}`), assert.fail())));
+    }
+    return costOf(() => doc.edit(() => times(count, round))).instructions / count;
+  });
+  assert.ok(many <= INSIDER_MAX * few, `${many} instructions a round, and ${few} in the short step`);
+});
+
+test("a key that was replaced before anybody listened is removed in one piece", () => {
+  const cells = Object.fromEntries(times(200, (nth) => [`c${nth}`, nth]));
+  const [once, twice] = [1, 2].map((count) => {
+    const doc = createDoc({ schema: { table: t.map(row) } });
+    times(count, () => doc.root.table.set("k", { cells }));
+    doc.onChange(() => {});
+    return costOf(() => doc.root.table.delete("k")).instructions;
+  });
+  assert.ok(twice <= INSIDER_MAX * once, `${twice} instructions, and ${once} without a replacement`);
+});
+
 test("an undo brings the items of an array of JSON back with their values", () => {
   const doc = createDoc({ schema: { data: t.wholeJson() }, documentId: "d" });
   const { data } = doc.root;

@@ -13,35 +13,48 @@ use crdt_sync::crdt_core::internal::small::hash_of;
 use super::Batch;
 use crate::change::{self, class_of_change};
 
-/// What a batch has entered. It is brought up to date only when something is removed, and a rollback drops it.
+/// What a batch has entered. It is kept up to date only from the first removal on.
 #[derive(Default)]
 pub(super) struct Entered {
-    paths: Option<Arc<Paths>>,
-    /// How many of the batch's places, written paths and fills `paths` covers.
+    /// The hashes of the paths of items, nodes and keys with a change inside. An inverted hash says that each place
+    /// there counts as changed. A collision only makes a report longer.
+    hashes: Option<Arc<BTreeSet<u64>>>,
+    /// The same hashes in the order in which they came, for rollbacks.
+    log: Vec<u64>,
+    covered: Covered,
+    is_needed: bool,
+}
+
+/// How many of the batch's places, written paths and fills are taken in.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Covered {
     places: usize,
     written: usize,
     fills: usize,
 }
 
-/// The hashes of paths. A collision only makes a report longer.
-#[derive(Clone, Default)]
-struct Paths {
-    /// The items, nodes and keys with a change inside.
-    around: BTreeSet<u64>,
-    /// Those in which each place counts as changed.
-    whole: BTreeSet<u64>,
-}
-
 impl Entered {
-    /// Takes in each item, node and key on a path.
-    fn add_around(&mut self, path: &[Step], seed: u64) {
-        for hash in hashes_along(path, seed) {
-            Arc::make_mut(self.paths.get_or_insert_default()).around.insert(hash);
+    fn add(&mut self, hash: u64) {
+        if Arc::make_mut(self.hashes.get_or_insert_default()).insert(hash) {
+            self.log.push(hash);
         }
     }
 
+    /// Takes in each item, node and key on a path.
+    fn add_around(&mut self, path: &[Step], seed: u64) {
+        hashes_along(path, seed).for_each(|hash| self.add(hash));
+    }
+
     fn add_whole(&mut self, path: &[Step], seed: u64) {
-        Arc::make_mut(self.paths.get_or_insert_default()).whole.insert(hash_of(seed, path));
+        self.add(!hash_of(seed, path));
+    }
+
+    /// Returns to a point that [`Batch::mark_entered`] has given.
+    pub(super) fn return_to(&mut self, (logged, covered): (usize, Covered)) {
+        self.covered = covered;
+        for hash in self.log.drain(logged..) {
+            Arc::make_mut(self.hashes.get_or_insert_default()).remove(&hash);
+        }
     }
 }
 
@@ -57,33 +70,45 @@ impl Batch {
     }
 
     /// Returns a reader like `read`, which declines what the batch has entered. Drop it before the next call, or that
-    /// copies all paths.
+    /// copies all hashes.
     pub(crate) fn unless_entered(&mut self, read: &Arc<ReadContent>) -> Arc<ReadContent> {
+        self.entered.is_needed = true;
         self.enter_news();
         let read = read.clone();
-        let Some(paths) = self.entered.paths.clone() else { return read };
+        let Some(hashes) = self.entered.hashes.clone() else { return read };
 
         let seed = self.seed;
         Arc::new(move |document, path| {
-            let is_entered = paths.around.contains(&hash_of(seed, path))
-                || hashes_along(path, seed).any(|hash| paths.whole.contains(&hash));
+            let is_entered =
+                hashes.contains(&hash_of(seed, path)) || hashes_along(path, seed).any(|hash| hashes.contains(&!hash));
             if is_entered { None } else { read(document, path) }
         })
+    }
+
+    /// Returns the present point. It first catches up, or each rollback would have the same changes taken in again.
+    pub(super) fn mark_entered(&mut self) -> (usize, Covered) {
+        if self.entered.is_needed {
+            self.enter_news();
+        }
+        (self.entered.log.len(), self.entered.covered)
     }
 
     /// Takes in the changes and fills since the last call.
     fn enter_news(&mut self) {
         let Self { entered, places, written, fills, seed, .. } = self;
-        for place in &places[core::mem::replace(&mut entered.places, places.len())..] {
+        let all = Covered { places: places.len(), written: written.len(), fills: fills.len() };
+        let covered = core::mem::replace(&mut entered.covered, all);
+
+        for place in &places[covered.places..] {
             // That an item comes or goes is no change inside it.
             let is_of_item = matches!(class_of_change(&place.change), Some(change::CONTENT | change::PRESENCE));
             let path = &place.change.path;
             entered.add_around(&path[..path.len() - usize::from(is_of_item)], *seed);
         }
-        for (_, change) in &written[core::mem::replace(&mut entered.written, written.len())..] {
+        for (_, change) in &written[covered.written..] {
             entered.add_around(&change.path, *seed);
         }
-        for fill in fills.since(core::mem::replace(&mut entered.fills, fills.len())) {
+        for fill in fills.since(covered.fills) {
             entered.add_around(&fill.path, *seed);
             fill.visit_new_places(&mut |made| entered.add_whole(made, *seed));
         }

@@ -4,7 +4,8 @@
 
 use crdt_sync::crdt_core::changes::Observed;
 
-use super::{Batch, Entered, Turn, hash_of_place};
+use super::entered::Covered;
+use super::{Batch, Turn, hash_of_place};
 use crate::change::class_of_change;
 use crate::fill::Fill;
 
@@ -17,6 +18,7 @@ pub(crate) struct Mark {
     pub(super) written: usize,
     pub(super) fills: usize,
     altered: usize,
+    entered: (usize, Covered),
 }
 
 /// A part of the report, as it was before an edit altered it.
@@ -48,6 +50,7 @@ impl Batch {
             written: self.written.len(),
             fills: self.fills.len(),
             altered: self.altered.get_or_insert_default().len(),
+            entered: self.mark_entered(),
         }
     }
 
@@ -86,6 +89,6 @@ impl Batch {
         self.written.truncate(mark.written);
         self.announced_written = self.announced_written.min(mark.written);
         self.fills.truncate(mark, self.seed);
-        self.entered = Entered::default();
+        self.entered.return_to(mark.entered);
     }
 }
