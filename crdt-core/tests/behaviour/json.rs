@@ -59,6 +59,16 @@ fn removal_wins_and_new_objects_are_shared() {
 }
 
 #[test]
+fn of_two_objects_that_replace_a_value_of_whole_json_one_stays() {
+    let end = concurrently::<crdt_core::WholeJson>(
+        |json| json.set(now(), "/key", 0).unwrap(),
+        |json| json.set(now(), "/key", object([("a", 1.into())])).unwrap(),
+        |json| json.set(Timestamp::new(1, 0), "/key", object([("b", 2.into())])).unwrap(),
+    );
+    assert_eq!(end.get("/key"), Some(object([("b", 2.into())])));
+}
+
+#[test]
 fn a_change_names_the_value_that_differs() {
     let mut replica = Replica::<Json>::new(1);
     let _ = replica.edit(start);

@@ -2,6 +2,8 @@
 
 use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer};
 
+use crate::replica::{Replica, done};
+
 /// Replica 2 gets the removal before the second insert. That insert's delta then brings no dot which is not seen, but it
 /// retires the first one: the merge changed the state and answered that it had not.
 #[test]
@@ -93,7 +95,7 @@ fn an_item_of_json_whose_value_was_removed_is_null_by_its_pointer_too() {
 
 #[test]
 fn retiring_each_dot_of_a_document_leaves_its_voters() {
-    let mut replica = crate::replica::Replica::<crdt_core::Document>::new(1);
+    let mut replica = Replica::<crdt_core::Document>::new(1);
     let _ = replica.edit(|doc| {
         doc.g_set(crdt_core::Document::VOTERS).insert(7);
         doc.counter("n").add(1);
@@ -114,11 +116,32 @@ fn no_nested_cursor_removes_the_voters() {
         |doc, _| _ = doc.g_set(Document::VOTERS).retire_all(),
     ];
     let left = removals.map(|remove| {
-        let mut replica = crate::replica::Replica::<Document>::new(1);
+        let mut replica = Replica::<Document>::new(1);
         let _ = replica.edit(|doc| _ = doc.g_set(Document::VOTERS).insert(7));
         let dot = replica.state.live().iter().next().unwrap();
         let _ = replica.edit(|doc| remove(doc, dot));
         replica.state.live_len()
     });
     assert_eq!(left, [1; 4]);
+}
+
+/// Ann's undos copy both insertions of the 7, each time under a new id of hers, and beside an element of Bob's.
+#[test]
+fn own_copies_stay_apart_when_they_come_back_with_entries_of_others() {
+    let [mut ann, mut bob] = [1, 2].map(Replica::<OrSet<u8>>::new);
+    let mut history = crdt_core::undo::History::new(9);
+    let _ = ann.edit(|set| done(history.record(set, |set| set.insert(7)).keep()));
+    let _ = bob.edit(|set| done(set.insert(7)));
+
+    for number in [3, 4] {
+        let _ = bob.edit(|set| done(set.insert(number)));
+        ann.state.merge(&bob.state);
+        ann.writer = Writer::new(ReplicaId::from_u128(number.into()));
+        history.end_step();
+        let _ = ann.edit(|set| done(history.record(set, |set| set.clear()).keep()));
+        let _ = ann.edit(|set| assert!(history.undo(set).keep()));
+    }
+
+    let _ = ann.edit(|set| assert!(history.undo(set).keep()));
+    assert!(ann.state.contains(&7));
 }
