@@ -70,7 +70,9 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         Task::fixed("storm: upgrade", 420, &[TESTS], release::upgrade),
         // The floors of coverage hold from these counts on, and only for the fixed seed.
         rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
-        rust("schedules: coverage", 90, || named("binary(simulated)", &["no_schedule_breaks"]).env("SIM_RUNS", 5_000)),
+        rust("schedules: coverage", 180, || {
+            named("binary(simulated)", &["schedules::no_schedule_breaks"]).env("SIM_RUNS", 5_000)
+        }),
         rust("schedules: coverage of roaming", 60, || {
             named("binary(simulated)", &["while_clients_roam"]).env("SIM_RUNS", 1_000)
         }),

@@ -40,7 +40,7 @@ const SCHEDULES: Suite = Suite {
     name: "schedules: all faults",
     seconds: 150,
     among: "binary(simulated)",
-    words: &["no_schedule_breaks"],
+    words: &["schedules::no_schedule_breaks"],
     variables: ["SIM_RUNS", "SIM_SEED"],
     settings: &[],
     round: [300, 4_900],
@@ -68,7 +68,7 @@ const fn plain(
     Suite { name, seconds: 20, among, words, variables, settings: &[], round: [in_ci, u64::MAX], in_ci }
 }
 
-pub(super) const SUITES: [Suite; 14] = [
+pub(super) const SUITES: [Suite; 15] = [
     LAWS,
     Suite {
         name: "laws: long histories",
@@ -91,6 +91,7 @@ pub(super) const SUITES: [Suite; 14] = [
     },
     plain("codec", CORE, &["codec::edge_states::"], ("CODEC_STATES", 400)),
     SCHEDULES,
+    schedules("schedules: many servers", 40, &["among_many_servers"], [30, u64::MAX], 30),
     schedules("schedules: impostors", 20, &["clients_that_claim_more"], [100, u64::MAX], 100),
     schedules("schedules: roaming sessions", 60, &["while_clients_roam"], [100, 999], 200),
     schedules("schedules: restored stores", 40, &["rolled_back::"], [300, u64::MAX], 600),
