@@ -41,7 +41,7 @@ for (const [fault, file, from, to, where, name] of FAULTS) {
     assert.ok(good.includes(from), `${file} has no line "${from}"`);
     writeFileSync(path, good.replaceAll(from, to));
     // A test that fails leaves its links open, and they would keep Node alive for a minute.
-    const args = ["--expose-gc", "--test", "--test-force-exit", "--test-timeout=300000", `--test-name-pattern=^${name}`, `test/${where}.test.mjs`];
+    const args = ["--expose-gc", "--test", "--test-reporter=tap", "--test-force-exit", "--test-timeout=300000", `--test-name-pattern=^${name}`, `test/${where}.test.mjs`];
     const { status, stdout } = spawnSync(process.execPath, args, { cwd: copy, encoding: "utf8", env: { ...process.env, NODE_TEST_CONTEXT: undefined } });
     writeFileSync(path, good);
     assert.notEqual(status, 0, "nobody noticed");
