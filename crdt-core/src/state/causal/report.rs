@@ -325,7 +325,8 @@ impl<S: DotStore> Reporter<S> {
             // An item that goes with all its content is one change.
             let goes_whole =
                 !self.places[place].has_additions && !content.is_empty() && content.is_subset(plan.retired);
-            if goes_whole && self.outlines_going(state, place) {
+            let (Touch::Added(dots) | Touch::Removed(dots) | Touch::Dependent(dots)) = touch;
+            if goes_whole && self.outlines_going(state, place, dots.first(), entry) {
                 self.places[place].is_outlined = true;
                 self.left_out.union_with(&content);
             } else {

@@ -7,11 +7,13 @@ use alloc::vec::Vec;
 
 use super::{Reporter, TouchedPlace};
 use crate::Causal;
+use crate::clock::dot::Dot;
 use crate::codec::Kind;
 use crate::collections::hash;
 use crate::data::change::{Change, Observed, Step};
 use crate::data::outline::Outline;
 use crate::state::marks::KeyMark;
+use crate::state::query::{Detail, Hidden, Visibility};
 use crate::state::store::DotStore;
 
 /// What a report says of the content of an item, a node or a key.
@@ -63,8 +65,9 @@ impl<S: DotStore> Reporter<S> {
         is_told
     }
 
-    /// Returns whether the content of a place is left out, as the open step removes all of it.
-    pub(super) fn outlines_going(&mut self, state: &Causal<S>, place: usize) -> bool {
+    /// Returns whether the content of a place is left out, as the open step removes all of it. The entry of `dot` keeps
+    /// that place in view.
+    pub(super) fn outlines_going(&mut self, state: &Causal<S>, place: usize, dot: Dot, entry: &S::Entry) -> bool {
         let TouchedPlace { path, told, .. } = &self.places[place];
         let outline = &self.wanted.outline;
         let Some(read) = outline.reader() else { return outline.covers(path) };
@@ -73,6 +76,12 @@ impl<S: DotStore> Reporter<S> {
         }
 
         if !outline.covers(path) || self.is_entered(path) {
+            return false;
+        }
+
+        // In a value that has lost against another one, the path leads to the content of the winner.
+        let visibility = Visibility::of(dot, Detail::Around, Some(0));
+        if visibility.ask(&mut entry.clone(), Some(&state.held.store), None).hidden == Some(Hidden::Overruled) {
             return false;
         }
 
