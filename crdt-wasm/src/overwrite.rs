@@ -55,7 +55,7 @@ pub(crate) struct Overwrites {
     targets: Vec<Target>,
     /// The ways of all targets, one after the other.
     ways: Vec<u8>,
-    /// How many of those that are made the batch has entered.
+    /// The number of applied overwrites whose paths the batch has entered.
     entered: usize,
     /// Whether a summary would be wrong: the report has some of them, or the batch has written one of their registers before.
     needs_report: bool,

@@ -70,7 +70,8 @@ pub struct Watched {
     reader: Option<ContentReader>,
 }
 
-/// Encodes what shows at a path of a store, which is no bytes if nothing does. With `None`, each place there is reported.
+/// Encodes what shows at a path of a store. The bytes are empty if nothing shows. It returns `None` to have each place
+/// below that path reported by itself.
 pub type ReadContent = dyn Fn(&dyn Any, &[Step]) -> Option<Vec<u8>> + Send + Sync;
 
 #[derive(Clone)]

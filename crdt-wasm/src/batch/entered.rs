@@ -59,12 +59,12 @@ impl Entered {
 }
 
 impl Batch {
-    /// Notes a write that the batch does not have.
+    /// Enters the items on the path of a write that has no change in the batch yet, such as an overwrite.
     pub(crate) fn enter(&mut self, path: &[Step]) {
         self.entered.add_around(path, self.seed);
     }
 
-    /// Has each place at or below a key reported by itself.
+    /// Enters a key and everything below it, so that its removal is reported place by place.
     pub(crate) fn enter_all_of(&mut self, path: &[Step]) {
         self.entered.add_whole(path, self.seed);
     }

@@ -20,7 +20,7 @@ export interface NewKey {
   /** All keys of one map share this array. */
   readonly map: Path;
   readonly key: Key;
-  /** Such a key is told after the others. */
+  /** The change of a map that has only such keys is told with those of JSON. */
   isOnlyJson: boolean;
 }
 
