@@ -13,7 +13,7 @@ use crate::collections::hash;
 use crate::data::change::{Change, Observed, Step};
 use crate::data::outline::Outline;
 use crate::state::marks::KeyMark;
-use crate::state::query::{Detail, Hidden, Visibility};
+use crate::state::query::{Detail, Visibility};
 use crate::state::store::DotStore;
 
 /// What a report says of the content of an item, a node or a key.
@@ -79,9 +79,9 @@ impl<S: DotStore> Reporter<S> {
             return false;
         }
 
-        // In a value that has lost against another one, the path leads to the content of the winner.
+        // The path of something hidden may lead to other content: that of a value which has won, or has replaced it.
         let visibility = Visibility::of(dot, Detail::Around, Some(0));
-        if visibility.ask(&mut entry.clone(), Some(&state.held.store), None).hidden == Some(Hidden::Overruled) {
+        if visibility.ask(&mut entry.clone(), Some(&state.held.store), None).hidden.is_some() {
             return false;
         }
 
