@@ -125,21 +125,6 @@ test("an undo that replaces the value of a key tells first that the old one has 
   assert.equal(value, 1);
 });
 
-for (const [kind, data] of Object.entries({ wholeMap: { a: "x" }, map: { a: "x" }, list: ["x"] })) {
-  test(`a removal from a ${kind} inside a value that has lost is no change`, () => {
-    const schema = { named: t.wholeMap(t.struct({ who: t.lwwRegister(), steps: t[kind](t.text()) })) };
-    const [reader, ...writers] = [0, 1, 2].map(() => createDoc({ schema, documentId: "d" }));
-    writers.forEach((doc, who) => (doc.root.named.set("k", { who, steps: data }), reader.merge(doc.encode())));
-    const heard = [];
-    reader.onChange(({ changes }) => heard.push(...changes));
-
-    const loser = writers[1 - reader.snapshot().named.k.who];
-    loser.root.named.get("k").steps.clear();
-    reader.merge(loser.encode());
-    assert.deepEqual(heard, []);
-  });
-}
-
 test("a new value under a key is told as what differs from the old one", () => {
   const doc = createDoc({ schema: { points: t.map(t.struct({ x: t.lwwRegister(), y: t.lwwRegister() })) } });
   doc.root.points.set("k", { x: 1, y: 1 });

@@ -54,7 +54,7 @@ export class Follower {
       case "richText":
         break;
       case "list":
-        place.isOrdered = true;
+        place.isOrdered ||= change.steps.some(({ action }) => action === "insert");
         for (const { action, index, id } of change.steps) {
           if (action === "remove") expect(place.members.splice(index, 1)[0] === spellData(id));
           else if (expect(index <= place.members.length)) place.members.splice(index, 0, spellData(id));
@@ -65,6 +65,8 @@ export class Follower {
         for (const member of change.removed) expect(members.delete(spellData(member)));
         for (const member of change.added) expect(members.size < members.add(spellData(member)).size);
         place.members = [...members];
+        // An object of JSON may stand where an array stood.
+        if (change.added.length > 0) place.isOrdered = false;
       }
     }
   }
