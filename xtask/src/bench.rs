@@ -118,8 +118,7 @@ fn scale() -> Outcome {
 
 fn server(arguments: &[String]) -> Outcome {
     let folder = run::root().join("benches/server");
-    // `npm ci` would compile SQLite each time.
-    run::run(Command::new("npm").args(["install", "--no-audit", "--no-fund"]).current_dir(&folder))?;
+    wasm::install(&folder)?;
     let mut measure = wasm::npm(&folder);
     if !arguments.iter().any(|argument| argument.starts_with("--relay")) {
         measure.env("RELAY", optimised_relay()?);
