@@ -1,9 +1,11 @@
 // What a stored document takes in memory. The memory of a wasm never shrinks, so each figure needs a process of its own.
 import { execFileSync } from "node:child_process";
+import { setTimeout } from "node:timers/promises";
 
 import { cardsOf, pastesOf } from "./data.ts";
 import { best, type Figures, type Plan, SHARES } from "./journeys.ts";
 import { LIBRARIES, type Name, type Replica } from "./libraries.ts";
+import { growthOf } from "./used.ts";
 
 const WRITES: Record<string, [write: (replica: Replica, share: number) => unknown, ofAutomerge: number]> = {
   "memory of cards": [(replica, share) => replica.fill(cardsOf(share)), SHARES.cards],
@@ -13,21 +15,15 @@ const WRITES: Record<string, [write: (replica: Replica, share: number) => unknow
 /** A store compacts its rows within this time. */
 const SETTLE_MS = 6_000;
 
-async function used(): Promise<number> {
-  // Buffers are freed after the collection that finds them.
-  for (let turns = 0; turns < 2; turns++) await new Promise((resolve) => setTimeout(resolve, 20, globalThis.gc?.()));
-  const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external;
-}
-
 /** Runs in the process for one figure. */
 export async function printMemory(row: string, name: Name, share: number): Promise<void> {
   const [write] = WRITES[row];
   const replica = await LIBRARIES[name].stored();
-  const before = await used();
-  write(replica, share);
-  await new Promise((resolve) => setTimeout(resolve, name === "ours" ? SETTLE_MS : 0));
-  console.log((await used()) - before);
+  const growth = await growthOf(() => {
+    write(replica, share);
+    return setTimeout(name === "ours" ? SETTLE_MS : 0);
+  });
+  console.log(growth);
   await replica.dispose();
 }
 

@@ -7,6 +7,8 @@ import { cpus, loadavg } from "node:os";
 import { createDoc, t } from "crdt-wasm";
 import * as Y from "yjs";
 
+import { growthOf } from "../journeys/used.ts";
+
 type Open = (bytes?: Uint8Array) => { write(data: object): void; read(): unknown; encode(): Uint8Array };
 
 const ours = (type: "wholeJson" | "json"): Open => (initial) => {
@@ -39,22 +41,24 @@ const LIBRARIES = [ours("wholeJson"), ours("json"), yjs];
 const [file] = process.argv.slice(2);
 const data: object = file ? JSON.parse(readFileSync(file, "utf8")) : countries();
 
-function measure(open: Open): number[] {
-  const used = () => (gc?.(), gc?.(), process.memoryUsage().heapUsed + process.memoryUsage().external);
+async function measure(open: Open): Promise<number[]> {
   const time = (work: () => unknown, start = performance.now()) => (work(), performance.now() - start);
-  const [kept, before] = [[open()], used()];
-  const rounds = Array.from({ length: ROUNDS }, () => {
-    const doc = open();
-    const [write, bytes] = [time(() => doc.write(data)), doc.encode()];
-    assert.deepEqual(doc.read(), data);
-    return [write, time(() => kept[kept.push(doc, open(bytes)) - 1].read()), bytes.length / 1e3];
+  const kept = [open()];
+  const rounds: number[][] = [];
+  const growth = await growthOf(() => {
+    while (rounds.length < ROUNDS) {
+      const doc = open();
+      const [write, bytes] = [time(() => doc.write(data)), doc.encode()];
+      assert.deepEqual(doc.read(), data);
+      rounds.push([write, time(() => kept[kept.push(doc, open(bytes)) - 1].read()), bytes.length / 1e3]);
+    }
   });
   const [write, load, encoded] = [0, 1, 2].map((nth) => rounds.map((round) => round[nth]).sort((a, b) => a - b)[ROUNDS >> 1]);
-  return [write, load, (used() - before) / (kept.length - 1) / 1e6, encoded];
+  return [write, load, growth / (kept.length - 1) / 1e6, encoded];
 }
 
 if (process.env.LIBRARY) {
-  console.log(JSON.stringify(measure(LIBRARIES[Number(process.env.LIBRARY)])));
+  console.log(JSON.stringify(await measure(LIBRARIES[Number(process.env.LIBRARY)])));
 } else {
   const run = (nth: number): number[] => JSON.parse(execFileSync(process.execPath, [...process.execArgv, ...process.argv.slice(1)], { env: { LIBRARY: `${nth}` } }).toString());
   const results = LIBRARIES.map((_, nth) => run(nth));
