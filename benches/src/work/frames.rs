@@ -40,11 +40,10 @@ fn gaps(count: u64) -> Vec<Message<Set>> {
 }
 
 fn increments() -> Vec<Message<Counter>> {
-    let mut writer = Writer::new(RUDE);
+    let (mut writer, mut state) = (Writer::new(RUDE), Causal::<Counter>::new());
     let push = |_| {
         let first = writer.last() + 1;
-        let (delta, ()) =
-            Causal::<Counter>::new().edit(&mut writer, |counter| (0..64_000).for_each(|_| counter.add(1)));
+        let (delta, ()) = state.edit(&mut writer, |counter| (0..64_000).for_each(|_| counter.add(1)));
         let (own, payload) = (Own { replica: RUDE, first, last: writer.last() }, Payload::Edit(delta));
         let record = Record { own, after: DotSet::new(), time: Timestamp::new(0, 0), payload, extensions: Vec::new() };
         Message::Push(vec![Arc::new(record)])
