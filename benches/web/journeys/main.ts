@@ -174,6 +174,8 @@ ${tables}
 * A shape has two numbers, a text and a list of two tags. The board is filled in one call, except in Loro. Each of the ${FRAMES} frames is one edit that sets both numbers
   of ${MOVED} shapes, after which one number is read. The listener only counts its calls, so neither we nor Yjs need work out what changed. In two more rows it reads each change.
   For a fill, ours and Loro's name every field of every shape, and that of Yjs 13 only the new shapes. Automerge has no undo.
+* The cleared cards were loaded from bytes. Their titles are the first thing that is read, so that row includes any work which a library puts off when it loads.
+  The small documents have a short text and a title, and their figures are for one of many. Versions are those of the list of cards.
 * The large text is a hundred pastes. For a client that syncs, only its own time counts. Ours runs the protocol of links, and Automerge its sync protocol.
   Yjs and Loro exchange versions, and then one update each way. For Yjs that is little more than a load.
 * Memory is the growth of the heap and the wasm in a process of its own, with the stored bytes, after our store has compacted them.
