@@ -166,6 +166,7 @@ ${tables}
   Automerge does a part of most journeys, and its figures are not scaled up. Yjs 14 is the package \`@y/y\`.
 * A library with only one way to do two rows is measured once, and both rows show that figure: only ours has a codec, and Loro has no call that inserts many maps.
 * The keystrokes are the first ${trace.length.toLocaleString("en")} edits of ${source}, without their pauses. With the codec, our time includes packing and unpacking.
+  Our deltas carry the time of their edit, so their packed bytes vary by a tenth with the machine's speed.
 * The best round hides the time until code is compiled. So the first ${FIRST_KEYS.toLocaleString("en")} keystrokes also run in a new page or process for each library and round.
 * With stores and a link, the last ${PACED_KEYS.toLocaleString("en")} keystrokes come ${PAUSE_MS} ms apart on a simulated clock. Ours runs \`memoryStore\` and its protocol, with acknowledgements.
   The others send their deltas, and keep a log of them that the state replaces after 500. The same loop also runs without any library, and its best time is subtracted.
