@@ -1,6 +1,7 @@
 // The laws of `assign`, over random schemas and over JSON as real files have it.
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 
 import { copyOf, createDoc, readAs, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
@@ -49,7 +50,9 @@ function rewritesRow(data, { path }, value) {
   return path.some((_, length) => length > 0 && isRow(length) && [data, changed].every((all) => stringsIn(at(all, length)).length === 1) && typeof value === "string");
 }
 
-test("changes of two leaves both stay, and of one leaf, one of them", () =>
+const isTuple = (data) => Array.isArray(data) && data.every(Number.isFinite);
+
+test("changes of two leaves both stay, and of one leaf or one tuple, one of them", () =>
   forSeeds(400, (make) => {
     const { a, b, data, leaves } = start(make);
     if (leaves.length === 0) return;
@@ -63,6 +66,17 @@ test("changes of two leaves both stay, and of one leaf, one of them", () =>
     if (rewritesRow(data, one, mine) || rewritesRow(data, other, theirs)) {
       const kept = tokensOf([a.snapshot(), a.conflicts().map(({ written }) => written)]);
       return assert.deepEqual(tokensOf([mine, theirs]).filter((token) => !kept.includes(token)), []);
+    }
+    if (one !== other && one.around === other.around && isTuple(one.around) && [mine, theirs].some(Number.isFinite)) {
+      // A new number writes the whole tuple. What that overrules is reported.
+      const [own, others] = [one.around.with(one.key, mine), one.around.with(other.key, theirs)];
+      const shown = one.path.slice(0, -1).reduce((at, key) => at[key], a.snapshot());
+      assert.deepEqual(a.snapshot(), withLeaf(data, one.path.slice(0, -1), shown));
+      const allowed = isTuple(own) && isTuple(others) ? [own, others] : [own, others, own.with(other.key, theirs)];
+      assert.ok(allowed.some((tuple) => isDeepStrictEqual(tuple, shown)), `${shown}`);
+      const reported = a.conflicts().flatMap(({ written }) => written);
+      for (const [{ key }, value] of [[one, mine], [other, theirs]]) assert.ok(shown[key] === value || reported.includes(value), `${value} is lost`);
+      return;
     }
     const isMine = one === other && one.path.reduce((at, key) => at[key], a.snapshot()) === mine;
     assert.deepEqual(a.snapshot(), withLeaf(withLeaf(data, one.path, mine), other.path, isMine ? mine : theirs));

@@ -57,7 +57,9 @@ for (const [name, type] of Object.entries(TYPES)) {
 
       const lost = written.find((own) => !same(own, at) && !same(own, start));
       const conflicts = docs[0].conflicts();
-      const reports = conflicts.map((conflict) => [conflict.path, conflict.written, conflict.shown]);
+      // Setting a packed array of one number is the same as setting that number, and is reported so.
+      const isNumber = name === "wholeJson" && start?.length === 1;
+      const reports = conflicts.map(({ path, written, shown }) => (isNumber ? [path.slice(0, -1), [written], [shown]] : [path, written, shown]));
       assert.deepEqual(reports, lost ? [[["data", "shape", "at"], lost, at]] : [], `seed ${seed}`);
       if (!lost) continue;
 
