@@ -79,9 +79,9 @@ impl<S: DotStore> Reporter<S> {
             return false;
         }
 
-        // The path of something hidden may lead to other content: that of a value which has won, or has replaced it.
+        // In a value that has lost or was replaced, the path leads to the content of the value that shows instead.
         let visibility = Visibility::of(dot, Detail::Around, Some(0));
-        if visibility.ask(&mut entry.clone(), Some(&state.held.store), None).hidden.is_some() {
+        if visibility.ask(&mut entry.clone(), Some(&state.held.store), None).winner.is_some() {
             return false;
         }
 
