@@ -40,7 +40,8 @@ fn gaps(count: u64) -> Vec<Message<Set>> {
 }
 
 fn increments() -> Vec<Message<Counter>> {
-    let (mut writer, mut state) = (Writer::new(RUDE), Causal::<Counter>::new());
+    let mut writer = Writer::new(RUDE);
+    let mut state = Causal::<Counter>::new();
     let push = |_| {
         let first = writer.last() + 1;
         let (delta, ()) = state.edit(&mut writer, |counter| (0..64_000).for_each(|_| counter.add(1)));

@@ -23,7 +23,7 @@ async function used(): Promise<number> {
   return heapUsed + external + wasm;
 }
 
-/** Keeps the memory of the check in `growthOf` alive. */
+/** `growthOf` enlarges this memory by a known amount, to check that the memory of wasm is counted exactly once. */
 const probe = new WebAssembly.Memory({ initial: 0 });
 
 /** The bytes by which `work` makes the heap, the buffers and the wasm grow. */

@@ -6,7 +6,7 @@ import { LORO_VERSION } from "loro-crdt";
 
 import { type Branch, loro, type Open, ours } from "./libraries.ts";
 
-// With 40,000 nodes, Loro 1.21 takes over a millisecond for each new one.
+// Beyond 40,000 nodes, Loro 1.21 takes over a millisecond for each new one.
 const [STORED, ROUNDS] = [30_000, 3];
 const nodes = Number(process.argv[2] ?? STORED);
 assert.ok(Number.isInteger(nodes) && nodes > 2, "NODES is a whole number above 2");

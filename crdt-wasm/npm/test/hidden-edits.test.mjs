@@ -33,7 +33,7 @@ class PlainEditor extends Editor {
 
 /** Plays the history of a seed. Returns how many merges have changed the reader's bytes, but not its data. */
 function play(seed) {
-  // Few keys meet often.
+  // With only two keys, the writers often choose the same one.
   const dice = Object.assign(new Dice().reset(seed), { text: () => dice.words(3), key: (of) => dice.of(of?.options.keys ? [0, 1] : "ab") });
   const editor = new PlainEditor(dice, calls, { assigns: true, readsEvery: 0 });
   // Only in a whole map do hidden and visible values share their paths.
