@@ -9,7 +9,7 @@ import { SEED } from "./chance.mjs";
 import { copy } from "./events/data.mjs";
 import { Editor } from "./events/editor.mjs";
 import { Follower } from "./events/follower.mjs";
-import { Dice, spell, typeOf } from "./events/shapes.mjs";
+import { Dice, mockNoise, spell, typeOf } from "./events/shapes.mjs";
 
 const CONTAINERS = ["wholeMap", "map", "list", "wholeList", "tree"];
 
@@ -93,10 +93,7 @@ function play(seed) {
 }
 
 test("edits that a reader cannot see are told only when they come into view", async ({ mock }) => {
-  // A seed gives the same ids and times again.
-  const noise = new Dice();
-  mock.method(Date, "now", () => 1_700_000_000_000);
-  mock.method(crypto, "getRandomValues", (bytes) => Object.assign(bytes, bytes.map(() => noise.below(256))));
+  const noise = mockNoise(mock);
   const histories = process.env.SHORT ? 25 : 400;
   let unseen = 0;
   for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) {

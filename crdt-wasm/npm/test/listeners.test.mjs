@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { createDoc, t } from "crdt-wasm";
 
 import { SEED } from "./chance.mjs";
-import { Dice, mapValues, spell, typeOf } from "./events/shapes.mjs";
+import { Dice, mapValues, mockNoise, spell, typeOf } from "./events/shapes.mjs";
 
 const CONTAINERS = ["list", "tree", "map", "wholeMap"];
 const PATHS = [[], ["a"], ["b"], ["b", "p"], ["b", "q"]];
@@ -76,9 +76,7 @@ function heardIn(seed, isWhole) {
 
 test("in random histories, onChange hears of each place in its field", ({ mock }) => {
   // Both plays of a history get the same ids and times.
-  const noise = new Dice();
-  mock.method(Date, "now", () => 1_700_000_000_000);
-  mock.method(crypto, "getRandomValues", (bytes) => Object.assign(bytes, bytes.map(() => noise.below(256))));
+  const noise = mockNoise(mock);
   const histories = process.env.SHORT ? 40 : 300;
   let batches = 0;
   for (let seed = SEED * histories; seed < (SEED + 1) * histories; seed++) {

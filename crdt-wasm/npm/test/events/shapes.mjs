@@ -28,6 +28,14 @@ export function spell({ kind, options, item, fields }) {
   return parts.length > 0 ? `${kind}(${parts.join(", ")})` : kind;
 }
 
+/** Stops the clock, and returns the dice that ids are now drawn from. So a seed gives the same ids and times again. */
+export function mockNoise(mock) {
+  const noise = new Dice();
+  mock.method(Date, "now", () => 1_700_000_000_000);
+  mock.method(crypto, "getRandomValues", (bytes) => Object.assign(bytes, bytes.map(() => noise.below(256))));
+  return noise;
+}
+
 export class Dice {
   /** Begins the numbers of a seed. They do not follow the variable SEED, as the floors depend on them. */
   reset(seed) {
