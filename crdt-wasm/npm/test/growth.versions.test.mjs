@@ -101,5 +101,10 @@ for (const count of [FEW, 10 * FEW]) {
     await assertEncodes(2, "the next save", () => versions.save("third"));
     const bytes = await versions.encode(id);
     await assertEncodes(6, "a diff with bytes", () => versions.diff(bytes));
+
+    // Only the first save has to load what another tab has stored.
+    await (await openVersions(before, { store })).save("of another tab");
+    await assertEncodes(12, "a save after that of another tab", () => versions.save("fourth"));
+    await assertEncodes(2, "the save after it", () => versions.save("fifth"));
   });
 }
