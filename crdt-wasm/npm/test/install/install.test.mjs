@@ -16,10 +16,9 @@ const { version } = JSON.parse(readFileSync(join(checkout, "package.json")));
 const scratch = mkdtempSync(join(tmpdir(), "crdt-install-"));
 after(() => rmSync(scratch, { recursive: true }));
 const target = join(scratch, "target");
-// Today's package managers, on a Node that both support.
-execFileSync("npm", ["install", "--no-audit", "--no-fund", "--prefix", join(scratch, "tools"), "npm@latest", "pnpm@latest", `node-${process.platform}-${process.arch}@22`]);
-const tools = [".bin", `node-${process.platform}-${process.arch}/bin`].map((folder) => join(scratch, "tools/node_modules", folder));
-process.env.PATH = [...tools, process.env.PATH].join(delimiter);
+// Today's package managers.
+execFileSync("npm", ["install", "--no-audit", "--no-fund", "--prefix", join(scratch, "tools"), "npm@latest", "pnpm@latest"]);
+process.env.PATH = join(scratch, "tools/node_modules/.bin") + delimiter + process.env.PATH;
 const withoutRust = { ...process.env, PATH: process.env.PATH.split(delimiter).filter((folder) => !existsSync(join(folder, "cargo"))).join(delimiter) };
 const run = (cwd, [program, ...args], env) => execFileSync(program, args, { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
 
@@ -101,7 +100,8 @@ test("from a git URL", async (t) => {
   run(folder, printed("docs/guides/installing.md", "npm install"));
   // The optimiser has had its turn in `dist`.
   const env = { ...process.env, CARGO_INSTALL_ROOT: folder, CARGO_PROFILE_RELEASE_OPT_LEVEL: "0", CARGO_PROFILE_RELEASE_DEBUG: "0" };
-  for (const command of ["cargo add", "cargo install"]) {
+  run(folder, printed("README.md", "cargo add crdt-core"));
+  for (const command of ["cargo add crdt-sync", "cargo install"]) {
     assert.deepEqual(printed("docs/guides/installing.md", command), printed("README.md", command));
     run(folder, printed("README.md", command), env);
   }
