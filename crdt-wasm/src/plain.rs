@@ -48,7 +48,7 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
 }
 
 /// What shows in each item of a list, node of a tree, or key of a map. A key stands before its data. A rich text is the
-/// bytes of [`answers_for_blocks`], or absent.
+/// bytes of `answers_for_blocks`, or absent.
 #[wasm_bindgen]
 pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| {
