@@ -65,7 +65,10 @@ impl Meter {
 /// function from one place: its name, their number, and their instructions.
 fn growth_of_tables(counts: &str) -> u64 {
     let lines = Vec::from_iter(counts.lines());
-    let is_growth = |name: &str| name.starts_with("cfn=hashbrown::") && name.ends_with("::reserve_rehash");
+    // The closures of that function end with a brace. Their instructions are part of its own.
+    let is_growth = |name: &str| {
+        name.starts_with("cfn=<hashbrown::") && name.contains("::reserve_rehash::<") && name.ends_with('>')
+    };
     let calls = lines.windows(3).filter(|call| is_growth(call[0]));
     calls.map(|call| last_number(call[2]).expect("a call ends with its instructions")).sum()
 }

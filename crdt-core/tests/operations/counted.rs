@@ -4,6 +4,7 @@
 //! of each. To find a cause, `GROWTH_OF=size`, `writers` or `history` lets only that one grow. `GROWTH_N` sets N, and
 //! `--nocapture` shows all counts.
 
+use std::collections::HashSet;
 use std::env;
 
 use crdt_core::codec::Kind;
@@ -40,6 +41,21 @@ tests! {
     no_operation_of_rich_texts_grows: RichText, "very slow, and needs valgrind";
     no_operation_of_lists_grows: List, "very slow, and needs valgrind";
     no_operation_of_trees_grows: Tree, "needs valgrind";
+}
+
+/// The meter finds that growth by the name of a function, which a new compiler may spell otherwise.
+#[test]
+#[ignore = "needs valgrind"]
+fn the_growth_of_a_hash_table_is_not_counted() {
+    if !is_counted_here() {
+        return;
+    }
+    let mut full = HashSet::with_capacity(10_000);
+    let capacity = full.capacity();
+    full.extend(0..capacity);
+
+    let instructions = Meter::start().count(|| assert!(full.insert(capacity)));
+    assert!(full.capacity() > capacity && instructions < capacity as u64, "{instructions} instructions");
 }
 
 fn assert_no_growth(kinds: &[Kind]) {
