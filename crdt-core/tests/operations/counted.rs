@@ -43,7 +43,7 @@ tests! {
     no_operation_of_trees_grows: Tree, "needs valgrind";
 }
 
-/// The meter finds that growth by the name of a function, which a new compiler may spell otherwise.
+/// The meter recognises the growth of a table by the name of a function, which a new compiler may change.
 #[test]
 #[ignore = "needs valgrind"]
 fn the_growth_of_a_hash_table_is_not_counted() {

@@ -102,7 +102,7 @@ for (const count of [FEW, 10 * FEW]) {
     const bytes = await versions.encode(id);
     await assertEncodes(6, "a diff with bytes", () => versions.diff(bytes));
 
-    // Only the first save has to load what another tab has stored.
+    // After another tab has saved, one save has to load the archive again. The next does not.
     await (await openVersions(before, { store })).save("of another tab");
     await assertEncodes(12, "a save after that of another tab", () => versions.save("fourth"));
     await assertEncodes(2, "the save after it", () => versions.save("fifth"));
